@@ -1,34 +1,44 @@
 //! The dashboard as a live screen.
 
-use std::io;
-use std::thread;
+use std::io::{self, Write};
+use std::{panic, thread};
 
-use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
-use ratatui::layout::{Constraint, Layout, Rect};
-use ratatui::style::{Color, Modifier, Style};
-use ratatui::text::{Line, Span};
-use ratatui::widgets::{Block, Paragraph, Row, Table};
-use ratatui::{DefaultTerminal, Frame};
+use crossterm::cursor::{Hide, MoveTo, Show};
+use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use crossterm::style::{Color, Print, Stylize};
+use crossterm::terminal::{self, Clear, ClearType, DisableLineWrap, EnableLineWrap};
+use crossterm::{execute, queue};
 use tokio::sync::mpsc;
 
 use super::board::{Board, Phase, Update, Wish, millis};
 use crate::failure::Failure;
 use crate::output::printable;
 
-/// How many rows a bordered table has in addition to those of the nodes: two borders and the heading.
-const TABLE_FRAME: u16 = 3;
+/// The lines of the screen that show neither a node nor a note: titles, heading, footer and the gaps between them.
+const FRAME_LINES: usize = 8;
 
 /// The terminal, which this uses until it is dropped.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Screen {
-    terminal: DefaultTerminal,
+    /// Columns and lines, as of the last painting.
+    size: (u16, u16),
+    /// The lines that the terminal shows.
+    shown: Vec<String>,
 }
 
 impl Screen {
     /// Takes over the terminal. Keys become updates, Ctrl-C included: the terminal is in raw mode, so Ctrl-C is a key
     /// here, not a signal.
     pub(super) fn open(updates: mpsc::Sender<Update>) -> io::Result<Self> {
-        let terminal = ratatui::try_init()?;
+        terminal::enable_raw_mode()?;
+        let screen = Self::default();
+        let report = panic::take_hook();
+        panic::set_hook(Box::new(move |panic| {
+            restore();
+            report(panic);
+        }));
+        let enter = terminal::EnterAlternateScreen;
+        execute!(io::stdout(), enter, DisableLineWrap, Hide)?;
         thread::spawn(move || {
             while let Ok(event) = event::read() {
                 if let Some(update) = meaning(&event)
@@ -38,20 +48,36 @@ impl Screen {
                 }
             }
         });
-        Ok(Self { terminal })
+        Ok(screen)
     }
 
-    /// Paints the board.
+    /// Paints the lines that have changed, so that the user can select text in the others.
     pub(super) fn show(&mut self, board: &Board) -> Result<(), Failure> {
-        self.terminal.draw(|frame| draw(frame, board))?;
-        Ok(())
+        let size = terminal::size()?;
+        let lines = lines(board, size.0.into(), size.1.into());
+        let mut out = io::stdout().lock();
+        for (y, line) in (0..size.1).zip(&lines) {
+            if size != self.size || self.shown.get(usize::from(y)) != Some(line) {
+                let clear = Clear(ClearType::CurrentLine);
+                queue!(out, MoveTo(0, y), clear, Print(line))?;
+            }
+        }
+        (self.size, self.shown) = (size, lines);
+        Ok(out.flush()?)
     }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        ratatui::restore();
+        restore();
     }
+}
+
+/// Returns the terminal to the shell. That fails only if the terminal is gone.
+fn restore() {
+    let leave = terminal::LeaveAlternateScreen;
+    let _ = execute!(io::stdout(), Show, EnableLineWrap, leave);
+    let _ = terminal::disable_raw_mode();
 }
 
 fn meaning(event: &Event) -> Option<Update> {
@@ -78,72 +104,52 @@ fn meaning(event: &Event) -> Option<Update> {
     })
 }
 
-fn draw(frame: &mut Frame<'_>, board: &Board) {
-    let rows = u16::try_from(board.rows.len()).unwrap_or(u16::MAX);
-    let heights = [
-        Constraint::Length(rows.saturating_add(TABLE_FRAME)),
-        Constraint::Min(TABLE_FRAME),
-        Constraint::Length(3),
-    ];
-    let [members, notes, footer] = Layout::vertical(heights).areas(frame.area());
-    draw_members(frame, members, board);
-    draw_notes(frame, notes, board);
-    draw_footer(frame, footer, board);
+/// Returns the lines of a screen of this size. If not all nodes fit, it shows the chosen one and those above it.
+fn lines(board: &Board, width: usize, height: usize) -> Vec<String> {
+    let title = |text: &str| format!("{:─<width$}", format!("─ {text} "));
+    let room = height.saturating_sub(FRAME_LINES);
+    let nodes = board.rows.len().min(room - room / 4);
+    let observer = printable(board.rows.first().map_or("", |row| &row.name));
+    let mut lines = vec![title(&format!("members, as {observer} sees them"))];
+    lines.extend(members(board, nodes));
+    lines.extend([String::new(), title("what happens")]);
+    lines.extend(notes(board, width, room - nodes));
+    lines.push("─".repeat(width));
+    lines.extend(footer(board));
+    lines
 }
 
-fn draw_members(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let rows = board.rows.iter().enumerate().map(|(index, row)| {
-        let mark = if index == board.chosen { '>' } else { ' ' };
-        Row::new([
-            Span::raw(format!("{mark} {}", printable(&row.name))),
-            Span::raw(row.pid.to_string()),
-            Span::raw(row.address.as_str()),
-            Span::styled(row.state.as_str(), state_style(&row.state)),
-            Span::raw(row.echoes.to_string()),
-            Span::raw(row.round_trip.map_or_else(|| "-".to_owned(), millis)),
-            Span::raw(row.received.to_string()),
-        ])
+/// Returns a heading, and a line for each of `count` nodes.
+fn members(board: &Board, count: usize) -> impl Iterator<Item = String> {
+    let names = board.rows.iter().map(|row| row.name.chars().count());
+    let width = names.fold("name".len(), usize::max);
+    let columns = "process address         state    answered round trip received";
+    let heading = format!("  {:width$}  {columns}", "name").bold().to_string();
+    let rows = board.rows.iter().enumerate().map(move |(index, row)| {
+        format!(
+            "{} {:width$}  {:<7} {:15} {} {:<8} {:10} {}",
+            if index == board.chosen { '>' } else { ' ' },
+            printable(&row.name),
+            row.pid,
+            row.address,
+            format!("{:8}", row.state).with(colour(&row.state)),
+            row.echoes,
+            row.round_trip.map_or_else(|| "-".to_owned(), millis),
+            row.received,
+        )
     });
-    let widths = [
-        Constraint::Min(11),
-        Constraint::Length(7),
-        Constraint::Length(15),
-        Constraint::Length(8),
-        Constraint::Length(8),
-        Constraint::Length(10),
-        Constraint::Length(8),
-    ];
-    let heading = [
-        "  name",
-        "process",
-        "address",
-        "state",
-        "answered",
-        "round trip",
-        "received",
-    ];
-    let heading = Row::new(heading).style(Style::new().add_modifier(Modifier::BOLD));
-    let observer = board.rows.first().map_or("", |row| &row.name);
-    let title = format!(" members, as {} sees them ", printable(observer));
-    let table = Table::new(rows, widths)
-        .header(heading)
-        .block(Block::bordered().title(title));
-    frame.render_widget(table, area);
+    let rows = rows.skip((board.chosen + 1).saturating_sub(count));
+    [heading].into_iter().chain(rows.take(count))
 }
 
-fn draw_notes(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let (width, height) = (area.width.saturating_sub(2), area.height.saturating_sub(2));
-    let notes = board.last_notes(height.into());
-    let lines: Vec<String> = notes
-        .flat_map(|note| wrapped(&printable(note), width.into()))
-        .collect();
-    let first = lines.len().saturating_sub(height.into());
-    let lines: Vec<Line<'_>> = lines[first..]
-        .iter()
-        .map(|line| Line::raw(line.as_str()))
-        .collect();
-    let block = Block::bordered().title(" what happens ");
-    frame.render_widget(Paragraph::new(lines).block(block), area);
+/// Returns exactly `height` lines with the latest notes.
+fn notes(board: &Board, width: usize, height: usize) -> Vec<String> {
+    let notes = board.last_notes(height);
+    let lines = notes.flat_map(|note| wrapped(&printable(note), width.saturating_sub(2)));
+    let mut lines: Vec<String> = lines.map(|line| format!(" {line}")).collect();
+    lines.drain(..lines.len().saturating_sub(height));
+    lines.resize(height, String::new());
+    lines
 }
 
 /// Breaks a text into lines of at most `width` characters, between words if possible.
@@ -170,7 +176,7 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-fn draw_footer(frame: &mut Frame<'_>, area: Rect, board: &Board) {
+fn footer(board: &Board) -> [String; 3] {
     let keys = match board.phase {
         Phase::Leaving => "Ctrl-C: kill them at once",
         Phase::Starting | Phase::Running => {
@@ -183,24 +189,21 @@ fn draw_footer(frame: &mut Frame<'_>, area: Rect, board: &Board) {
         board.rate(),
         board.echo_summary()
     );
-    let dim = Style::new().add_modifier(Modifier::DIM);
-    let lines = vec![
-        Line::raw(format!(" see them in a browser: {}", board.page)),
-        Line::styled(talk, dim),
-        Line::styled(format!(" {keys}"), dim),
-    ];
-    frame.render_widget(Paragraph::new(lines), area);
+    [
+        format!(" see them in a browser: {}", board.page),
+        talk.dim().to_string(),
+        format!(" {}", keys.dim()),
+    ]
 }
 
-fn state_style(state: &str) -> Style {
-    let colour = match state {
-        "online" => Color::Green,
-        "starting" | "taken" => Color::Cyan,
-        "offline" | "suspect" => Color::Yellow,
-        "failed" => Color::Red,
-        _ => Color::DarkGray,
-    };
-    Style::new().fg(colour)
+fn colour(state: &str) -> Color {
+    match state {
+        "online" => Color::DarkGreen,
+        "starting" | "taken" => Color::DarkCyan,
+        "offline" | "suspect" => Color::DarkYellow,
+        "failed" => Color::DarkRed,
+        _ => Color::DarkGrey,
+    }
 }
 
 #[cfg(test)]

@@ -1,14 +1,13 @@
-use ratatui::Terminal;
-use ratatui::backend::TestBackend;
-
-use super::draw;
+use super::lines;
 use crate::dev::board::{Board, Phase, Row};
 
+/// Returns the text that is visible on a terminal of this size.
 fn shown(board: &Board, width: u16, height: u16) -> String {
-    let mut terminal =
-        Terminal::new(TestBackend::new(width, height)).expect("a terminal in memory");
-    terminal.draw(|frame| draw(frame, board)).expect("it draws");
-    terminal.backend().to_string()
+    let mut terminal = vt100::Parser::new(200, 400, 0);
+    let lines = lines(board, width.into(), height.into());
+    terminal.process(lines.join("\r\n").as_bytes());
+    let rows = terminal.screen().rows(0, width).take(height.into());
+    rows.collect::<Vec<_>>().join("\n")
 }
 
 fn board() -> Board {
@@ -69,5 +68,20 @@ fn nothing_is_cut_off_at_80_columns_and_24_lines() {
         "q end",
     ] {
         assert!(screen.contains(text), "{text:?} is not on\n{screen}");
+    }
+}
+
+#[test]
+fn the_chosen_node_and_the_notes_stay_in_sight_if_not_all_nodes_fit() {
+    let address = "127.0.0.1:54321".parse().expect("an address");
+    let rows = (0..30).map(|number| Row::new(&format!("udp-{number}"), "udp", address, 1));
+    let mut board = Board::new(rows.collect());
+    board.note("the latest note".to_owned());
+    for chosen in 0..30 {
+        board.chosen = chosen;
+        let screen = shown(&board, 80, 24);
+        for text in [&format!("> udp-{chosen} "), "the latest note", "q end"] {
+            assert!(screen.contains(text), "{text:?} is not on\n{screen}");
+        }
     }
 }

@@ -24,11 +24,10 @@ pub(super) async fn request(args: RequestArgs) -> Result<(), Failure> {
         timeout: args.timeout.map(|timeout| timeout.as_secs_f64()),
     };
     let response = admin.post::<Data>("/request", &body).await?.value;
-    match (args.target.output, &response.text) {
-        (Format::Table, _) if let Some(answer) = capsule(&body.data, &response) => {
-            output::json_line(&answer)
-        }
-        (Format::Table, Some(text)) => output::text(text),
+    let answer = capsule(&body.data, &response);
+    match (args.target.output, answer, &response.text) {
+        (Format::Table, Some(answer), _) => output::json_line(&answer),
+        (Format::Table, None, Some(text)) => output::text(text),
         _ => output::json_line(&response),
     }
 }

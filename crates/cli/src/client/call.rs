@@ -1,13 +1,12 @@
 //! The commands `request` and `send`.
 
-use std::path::Path;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use hobnob::Capsule;
 
 use super::Admin;
 use crate::args::{DataArgs, RequestArgs, SendArgs};
+use crate::config::read_file;
 use crate::failure::Failure;
 use crate::output::{self, Format, Table};
 use hobnob_admin::api::{Data, RequestBody, SendBody, SendReport};
@@ -72,7 +71,7 @@ fn data(args: DataArgs) -> Result<Data, Failure> {
         data.json = Some(object(&json)?);
     }
     if let Some(path) = args.file {
-        let bytes = read(&path).map_err(|reason| {
+        let bytes = read_file(&path, MAX_FILE_BYTES).map_err(|reason| {
             Failure::usage(format!("--file: cannot read {}: {reason}", path.display()))
         })?;
         data.base64 = Some(BASE64.encode(bytes));
@@ -89,14 +88,6 @@ fn object(json: &str) -> Result<serde_json::Value, Failure> {
     Err(Failure::usage(format!(
         "--json: expected an object such as {{\"title\": \"tea\"}}: {reason}"
     )))
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, String> {
-    let size = std::fs::metadata(path).map_err(|e| e.to_string())?.len();
-    if size > MAX_FILE_BYTES {
-        return Err(format!("it has {size} bytes, more than {MAX_FILE_BYTES}"));
-    }
-    std::fs::read(path).map_err(|e| e.to_string())
 }
 
 fn table(report: &SendReport) -> String {

@@ -1,5 +1,6 @@
 //! The configuration file.
 
+use std::io::{self, Read};
 use std::path::Path;
 
 use toml::Spanned;
@@ -19,7 +20,8 @@ const MAX_BYTES: u64 = 1 << 20;
 /// [`Failure::Usage`] with path and line, if the file cannot be read, is not TOML, or has a key that is unknown or has
 /// a value of the wrong type.
 pub(super) fn read(path: &Path) -> Result<Settings, Failure> {
-    let text = read_text(path).map_err(|reason| {
+    let text = read_file(path, MAX_BYTES).and_then(|bytes| io::read_to_string(&*bytes));
+    let text = text.map_err(|reason| {
         let path = path.display();
         Failure::usage(format!(
             "{path}: cannot read the configuration: {reason}; name a TOML file with --config"
@@ -31,12 +33,13 @@ pub(super) fn read(path: &Path) -> Result<Settings, Failure> {
     file.settings(table.get_ref())
 }
 
-fn read_text(path: &Path) -> Result<String, String> {
-    let size = std::fs::metadata(path).map_err(|e| e.to_string())?.len();
-    if size > MAX_BYTES {
-        return Err(format!("it has {size} bytes, more than {MAX_BYTES}"));
+/// Reads a file of at most `max` bytes. It may be a pipe or a device, whose size is not known beforehand.
+pub(crate) fn read_file(path: &Path, max: u64) -> io::Result<Vec<u8>> {
+    let (file, mut bytes) = (std::fs::File::open(path)?, Vec::new());
+    if file.take(max + 1).read_to_end(&mut bytes)? as u64 > max {
+        return Err(io::Error::other(format!("it has more than {max} bytes")));
     }
-    std::fs::read_to_string(path).map_err(|e| e.to_string())
+    Ok(bytes)
 }
 
 struct File<'a> {

@@ -15,6 +15,7 @@ use std::net::SocketAddr;
 use hobnob::{Mesh, MeshBuilder, Value};
 
 use crate::failure::Failure;
+pub(crate) use file::read_file;
 pub(crate) use flags::NodeArgs;
 pub(crate) use parse::{seconds, token};
 pub(crate) use settings::Settings;

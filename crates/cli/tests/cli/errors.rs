@@ -45,6 +45,7 @@ fn cli_errors_are_one_line() {
             2,
             &[&missing, "cannot read", "--config"],
         ),
+        (&["--config", "/dev/zero"], 2, &["/dev/zero", "more than"]),
         (
             &["--config", &unknown],
             2,

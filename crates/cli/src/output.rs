@@ -51,21 +51,16 @@ pub(crate) fn text(text: &str) -> Result<(), Failure> {
 
 /// Writes a value as one line of JSON.
 pub(crate) fn json_line(value: &impl Serialize) -> Result<(), Failure> {
-    line(&to_json(value, false)?)
+    line(&serde_json::to_string(value).map_err(no_json)?)
 }
 
 /// Writes a value as indented JSON.
 pub(crate) fn json(value: &impl Serialize) -> Result<(), Failure> {
-    line(&to_json(value, true)?)
+    line(&serde_json::to_string_pretty(value).map_err(no_json)?)
 }
 
-fn to_json(value: &impl Serialize, indented: bool) -> Result<String, Failure> {
-    let written = if indented {
-        serde_json::to_string_pretty(value)
-    } else {
-        serde_json::to_string(value)
-    };
-    written.map_err(|error| Failure::runtime(format!("cannot write JSON: {error}")))
+fn no_json(error: impl std::error::Error) -> Failure {
+    Failure::runtime(format!("cannot write JSON: {error}"))
 }
 
 /// Escapes the control characters of a text, so that it is one line and harmless to a terminal.
@@ -73,12 +68,9 @@ pub(crate) fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(char::is_control) {
         return Cow::Borrowed(text);
     }
-    let escaped = text.chars().flat_map(|c| {
-        let (escape, plain) = match c.is_control() {
-            true => (Some(c.escape_default()), None),
-            false => (None, Some(c)),
-        };
-        escape.into_iter().flatten().chain(plain)
+    let escaped = text.chars().map(|c| match c.is_control() {
+        true => c.escape_default().to_string(),
+        false => c.to_string(),
     });
     Cow::Owned(escaped.collect())
 }

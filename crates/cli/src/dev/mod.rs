@@ -59,8 +59,8 @@ pub(crate) async fn run(args: &DevArgs) -> Result<(), Failure> {
     let (updates, queue) = mpsc::channel(UPDATE_QUEUE);
     watch_signals(updates.clone())?;
     let key = Key::new()?;
-    let mut nodes = start(args, &key, &updates).await?;
-    let ended = show(args, &key, &mut nodes, updates, queue).await;
+    let mut nodes = Vec::new();
+    let ended = show(&Run { args, key, updates }, &mut nodes, queue).await;
     child::end_all(nodes).await;
     let board = ended?;
     crate::output::line(&board.summary())?;
@@ -93,49 +93,37 @@ impl Drop for Key {
     }
 }
 
-async fn start(
-    args: &DevArgs,
-    key: &Key,
-    updates: &mpsc::Sender<Update>,
-) -> Result<Vec<NodeProcess>, Failure> {
-    let count = args.nodes.map_or(args.types.len(), usize::from);
-    let mut nodes = Vec::with_capacity(count);
-    for _ in 0..count {
-        match start_next(args, key, &nodes, updates).await {
-            Ok(node) => nodes.push(node),
-            Err(failure) => {
-                child::end_all(nodes).await;
-                return Err(failure);
-            }
-        }
-    }
-    Ok(nodes)
-}
-
-/// Starts one more node, of the next type in turn.
-async fn start_next(
-    args: &DevArgs,
-    key: &Key,
-    nodes: &[NodeProcess],
-    updates: &mpsc::Sender<Update>,
-) -> Result<NodeProcess, Failure> {
-    let node_type = &args.types[nodes.len() % args.types.len()];
-    let name = format!("{node_type}-{}", nodes.len() + 1);
-    let seed = nodes.first().map(|first| first.contact.mesh);
-    NodeProcess::start(&name, node_type, seed, &key.0, updates).await
-}
-
-async fn show(
-    args: &DevArgs,
-    key: &Key,
-    nodes: &mut Vec<NodeProcess>,
+/// What all nodes of one run have in common.
+struct Run<'a> {
+    args: &'a DevArgs,
+    key: Key,
     updates: mpsc::Sender<Update>,
+}
+
+impl Run<'_> {
+    /// Starts one more node, of the next type in turn.
+    async fn start_next(&self, nodes: &[NodeProcess]) -> Result<NodeProcess, Failure> {
+        let node_type = &self.args.types[nodes.len() % self.args.types.len()];
+        let name = format!("{node_type}-{}", nodes.len() + 1);
+        let seed = nodes.first().map(|first| first.contact.mesh);
+        NodeProcess::start(&name, node_type, seed, &self.key.0, &self.updates).await
+    }
+}
+
+/// Starts the nodes, and shows them until they have left. The caller ends those that still run after an error.
+async fn show(
+    run: &Run<'_>,
+    nodes: &mut Vec<NodeProcess>,
     queue: mpsc::Receiver<Update>,
 ) -> Result<Board, Failure> {
+    let Run { args, updates, .. } = run;
+    for _ in 0..args.nodes.map_or(args.types.len(), usize::from) {
+        nodes.push(run.start_next(nodes).await?);
+    }
     let contacts: Vec<_> = nodes.iter().map(|node| node.contact.clone()).collect();
     let lines = contacts[0].admin.follow("/events").await?;
     tokio::spawn(observe(lines, updates.clone()));
-    let view = view(&updates);
+    let view = view(updates);
     let board = board(&contacts, matches!(view, View::Screen(_)));
     let mut stage = Stage::new(board, view, queue);
 
@@ -144,7 +132,7 @@ async fn show(
     stage.table()?;
     if everyone != Until::Stopped {
         let traffic = traffic::start(contacts, updates.clone());
-        exchange(args, key, nodes, &mut stage, traffic, updates).await?;
+        exchange(run, nodes, &mut stage, traffic).await?;
     }
     leave(nodes, &mut stage).await?;
     stage.end()
@@ -178,15 +166,13 @@ fn row(node: &Contact) -> Row {
 
 /// Lets the nodes exchange messages until the user wants to stop. Meanwhile it carries out the user's actions.
 async fn exchange(
-    args: &DevArgs,
-    key: &Key,
+    run: &Run<'_>,
     nodes: &mut Vec<NodeProcess>,
     stage: &mut Stage,
     traffic: Traffic,
-    updates: mpsc::Sender<Update>,
 ) -> Result<(), Failure> {
     stage.board.phase = Phase::Running;
-    let end = args.duration.map(|duration| Instant::now() + duration);
+    let end = run.args.duration.map(|duration| Instant::now() + duration);
     loop {
         let left = end.map(|end| end.saturating_duration_since(Instant::now()));
         let patience = left.unwrap_or(Duration::MAX);
@@ -195,7 +181,7 @@ async fn exchange(
         }
         match stage.board.take_wish() {
             Some(Wish::Add) => {
-                if let Some(node) = add(args, key, nodes, stage, &updates).await? {
+                if let Some(node) = add(run, nodes, stage).await? {
                     traffic.add(node.contact.clone());
                     nodes.push(node);
                 }
@@ -244,14 +230,11 @@ fn fulfil(wish: Wish, nodes: &mut [NodeProcess], board: &mut Board) {
 
 /// Starts one more node and shows it. Returns `None` if it does not start.
 async fn add(
-    args: &DevArgs,
-    key: &Key,
+    run: &Run<'_>,
     nodes: &mut [NodeProcess],
     stage: &mut Stage,
-    updates: &mpsc::Sender<Update>,
 ) -> Result<Option<NodeProcess>, Failure> {
-    let start = start_next(args, key, nodes, updates);
-    let node = match stage.during(start).await? {
+    let node = match stage.during(run.start_next(nodes)).await? {
         None => return Err(stopped_again(nodes)),
         Some(Err(Failure::Usage(reason) | Failure::Runtime(reason))) => {
             stage.board.note(reason);

@@ -1,10 +1,6 @@
 //! Runs the handlers of one command, one after the other.
 
-use std::{
-    any::Any,
-    panic::AssertUnwindSafe,
-    task::{Context as TaskContext, Poll, Waker},
-};
+use std::{any::Any, panic::AssertUnwindSafe};
 
 use bytes::Bytes;
 use futures_util::{FutureExt, future::BoxFuture};
@@ -76,17 +72,6 @@ pub(super) fn run_until_answer(
             rest: None,
         }
     })
-}
-
-/// Polls a future without a waker. After `None` it must be polled again, which a spawned task does at once.
-pub(super) fn poll_once<T>(work: &mut BoxFuture<'static, T>) -> Option<T> {
-    match work
-        .as_mut()
-        .poll(&mut TaskContext::from_waker(Waker::noop()))
-    {
-        Poll::Ready(value) => Some(value),
-        Poll::Pending => None,
-    }
 }
 
 fn complain(context: &Context, error: &str) {

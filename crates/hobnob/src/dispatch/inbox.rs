@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, future::BoxFuture};
 use hobnob_endpoint::{
     messaging::RequestKey,
     wire::{Command, Instant, StreamId},
@@ -15,7 +15,7 @@ use hobnob_endpoint::{
 use tokio::{task::AbortHandle, time::timeout_at};
 
 use super::{
-    chain::{self, Answered, poll_once},
+    chain::{self, Answered},
     laps::Laps,
     streams::{self, HeldPlace, Job},
 };
@@ -160,9 +160,8 @@ impl Message {
         match self.kind {
             Kind::OneWay(Some(stream)) => {
                 let job = Job {
-                    chain,
-                    context,
-                    payload,
+                    command,
+                    work: chain::run_all(chain, 0, context, payload),
                     place: HeldPlace::Incoming(IncomingPlace::new(mesh)),
                 };
                 let handled = streams::run_inline(laps, (self.sender, stream), job);
@@ -204,7 +203,7 @@ fn run_inline<P: Send + 'static>(
     mut work: BoxFuture<'static, ()>,
     place: impl FnOnce() -> P,
 ) -> bool {
-    let is_done = poll_once(&mut work).is_some();
+    let is_done = (&mut work).now_or_never().is_some();
     if is_done {
         laps.end(command);
     } else {
@@ -248,7 +247,7 @@ fn run_request(
     mut work: BoxFuture<'static, Answered>,
 ) -> Option<Handled> {
     let mesh = laps.mesh;
-    if let Some(answered) = poll_once(&mut work) {
+    if let Some(answered) = (&mut work).now_or_never() {
         laps.end(command);
         answered.count_error(mesh, command);
         run_rest(mesh, answered.rest);
@@ -281,7 +280,7 @@ fn run_request(
 /// they would wait.
 pub(super) fn run_rest(mesh: &Mesh, rest: Option<BoxFuture<'static, ()>>) {
     let Some(mut rest) = rest else { return };
-    if poll_once(&mut rest).is_none()
+    if (&mut rest).now_or_never().is_none()
         && let Some(place) = mesh.inner.handlers.after_answer.take()
     {
         tokio::spawn(async move {

@@ -5,7 +5,10 @@ use hobnob_endpoint::{
     messaging::{Call, CallKind},
     wire::{Command, StreamId},
 };
-use tokio::time::{Instant, timeout_at};
+use tokio::{
+    task::consume_budget,
+    time::{Instant, timeout_at},
+};
 
 use super::{
     chain,
@@ -35,10 +38,11 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     if outbound.kind != CallKind::Request {
         // The message takes its place in the stream before the call waits for anything.
         let sent = send(&mesh, command, stream, payload);
-        let_others_run().await;
+        consume_budget().await;
         return sent.map(|()| Bytes::new());
     }
-    let_others_run().await;
+    // A loop of calls to the node itself never waits for anything else, so it must let other tasks run.
+    consume_budget().await;
     let chain = inner.handlers.chain(command);
     let chain = chain.ok_or(RequestError::NoHandler)?;
     let until = inner.clock.to_tokio(deadline);
@@ -63,11 +67,6 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     }
 }
 
-/// Lets other tasks run now and then. A loop of calls to the node itself never waits for anything else.
-async fn let_others_run() {
-    tokio::task::consume_budget().await;
-}
-
 /// Runs a one-way message's handlers in a task of their own. A message of a stream waits for its turn.
 pub(crate) fn send(
     mesh: &Mesh,
@@ -78,19 +77,17 @@ pub(crate) fn send(
     let handlers = &mesh.inner.handlers;
     let chain = handlers.chain(command).ok_or(RequestError::NoHandler)?;
     let place = handlers.local.take().ok_or(RequestError::Overloaded)?;
-    let context = context(mesh, command, None);
+    let work = chain::run_all(chain, 0, context(mesh, command, None), payload);
     if let Some(stream) = stream {
         let job = Job {
-            chain,
-            context,
-            payload,
+            command,
+            work,
             place: HeldPlace::Local(place),
         };
         streams::run_in_task(mesh, (mesh.address(), stream), job);
         return Ok(());
     }
     let at_work = AtWork::begin(mesh, command);
-    let work = chain::run_all(chain, 0, context, payload);
     tokio::spawn(async move {
         work.await;
         drop((at_work, place));

@@ -5,17 +5,15 @@ use std::{
     net::SocketAddr,
 };
 
-use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, future::BoxFuture};
 use hobnob_endpoint::wire::StreamId;
 
 use super::{
-    chain::{poll_once, run_all},
     inbox::IncomingPlace,
     laps::{AtWork, Laps},
-    registry::{Chain, Place},
+    registry::Place,
 };
-use crate::{handler::Context, lock::Mutex, mesh::Mesh};
+use crate::{lock::Mutex, mesh::Mesh};
 
 /// A sender's address and one of its streams. If another process takes over the address, its messages queue behind
 /// those of the earlier process.
@@ -33,9 +31,9 @@ pub(crate) struct Streams {
 
 /// A message and the handlers that it is for.
 pub(super) struct Job {
-    pub(super) chain: Chain,
-    pub(super) context: Context,
-    pub(super) payload: Bytes,
+    pub(super) command: u16,
+    /// Runs the handlers. It is first polled when it is the message's turn.
+    pub(super) work: BoxFuture<'static, ()>,
     pub(super) place: HeldPlace,
 }
 
@@ -54,16 +52,12 @@ impl Streams {
     /// Returns the job if it is its turn. Otherwise the job waits.
     fn begin(&self, key: Key, job: Job) -> Option<Job> {
         let mut busy = self.busy.lock();
-        match busy.get_mut(&key) {
-            Some(waiting) => {
-                waiting.push_back(job);
-                None
-            }
-            None => {
-                busy.insert(key, VecDeque::new());
-                Some(job)
-            }
+        if let Some(waiting) = busy.get_mut(&key) {
+            waiting.push_back(job);
+            return None;
         }
+        busy.insert(key, VecDeque::new());
+        Some(job)
     }
 
     /// Returns the job behind one that has ended. If there is none, the stream is free.
@@ -89,16 +83,14 @@ pub(super) fn run_inline(laps: &mut Laps<'_>, key: Key, job: Job) -> usize {
     let mesh = laps.mesh;
     let mut handled = 0;
     let mut next = mesh.inner.handlers.streams.begin(key, job);
-    while let Some(job) = next {
-        let command = job.context.command;
-        let (mut work, place) = job.start();
-        if poll_once(&mut work).is_none() {
-            let at_work = laps.move_to_task(command);
-            tokio::spawn(go_on(mesh.clone(), key, at_work, work, place));
+    while let Some(mut job) = next {
+        if (&mut job.work).now_or_never().is_none() {
+            let at_work = laps.move_to_task(job.command);
+            tokio::spawn(go_on(mesh.clone(), key, at_work, job));
             break;
         }
-        laps.end(command);
-        handled += usize::from(place.leave_to_caller());
+        laps.end(job.command);
+        handled += usize::from(job.place.leave_to_caller());
         next = mesh.inner.handlers.streams.next(&key);
     }
     handled
@@ -107,33 +99,25 @@ pub(super) fn run_inline(laps: &mut Laps<'_>, key: Key, job: Job) -> usize {
 /// Runs a message's handlers in a task when it is its turn.
 pub(super) fn run_in_task(mesh: &Mesh, key: Key, job: Job) {
     if let Some(job) = mesh.inner.handlers.streams.begin(key, job) {
-        let at_work = AtWork::begin(mesh, job.context.command);
-        let (work, place) = job.start();
-        tokio::spawn(go_on(mesh.clone(), key, at_work, work, place));
+        let at_work = AtWork::begin(mesh, job.command);
+        tokio::spawn(go_on(mesh.clone(), key, at_work, job));
     }
 }
 
 /// Runs handlers to their end, then those of the messages behind them.
-async fn go_on(
-    mesh: Mesh,
-    key: Key,
-    at_work: AtWork,
-    work: BoxFuture<'static, ()>,
-    place: HeldPlace,
-) {
+async fn go_on(mesh: Mesh, key: Key, at_work: AtWork, job: Job) {
     let mut busy = Busy {
         mesh,
         key: Some(key),
     };
-    work.await;
-    drop((at_work, place));
+    job.work.await;
+    drop((at_work, job.place));
     while let Some(job) = busy.mesh.inner.handlers.streams.next(&key) {
         // Handlers that never wait must not keep the other tasks of this thread waiting.
         tokio::task::yield_now().await;
-        let at_work = AtWork::begin(&busy.mesh, job.context.command);
-        let (work, place) = job.start();
-        work.await;
-        drop((at_work, place));
+        let at_work = AtWork::begin(&busy.mesh, job.command);
+        job.work.await;
+        drop((at_work, job.place));
     }
     busy.key = None;
 }
@@ -149,18 +133,6 @@ impl Drop for Busy {
         if let Some(key) = &self.key {
             self.mesh.inner.handlers.streams.abandon(key);
         }
-    }
-}
-
-impl Job {
-    fn start(self) -> (BoxFuture<'static, ()>, HeldPlace) {
-        let Self {
-            chain,
-            context,
-            payload,
-            place,
-        } = self;
-        (run_all(chain, 0, context, payload), place)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use core::{
     fmt,
-    net::{IpAddr, Ipv6Addr, SocketAddr},
+    net::{IpAddr, SocketAddr},
 };
 
 use hobnob_wire::{DecodeError, Full, Generation, Reader, Writer};
@@ -108,7 +108,7 @@ impl Life {
     }
 
     pub(crate) fn encode(self, writer: &mut Writer<'_>) -> Result<(), Full> {
-        put_addr(writer, self.addr)?;
+        writer.addr(self.addr)?;
         writer.u64(self.generation.0)?;
         writer.varint(self.renewal)
     }
@@ -147,31 +147,9 @@ impl foca::Identity for Life {
     }
 }
 
-pub(crate) fn put_addr(writer: &mut Writer<'_>, addr: SocketAddr) -> Result<(), Full> {
-    match addr.ip() {
-        IpAddr::V4(ip) => {
-            writer.u8(4)?;
-            writer.put(&ip.octets())?;
-        }
-        IpAddr::V6(ip) => {
-            writer.u8(6)?;
-            writer.put(&ip.octets())?;
-        }
-    }
-    writer.u16(addr.port())
-}
-
+/// Reads an address that a node can have.
 pub(crate) fn take_addr(reader: &mut Reader<'_>) -> Result<SocketAddr, DecodeError> {
-    let field = "address";
-    let ip = match reader.u8(field)? {
-        4 => IpAddr::from(reader.array::<4>(field)?),
-        6 => IpAddr::V6(Ipv6Addr::from(reader.array::<16>(field)?)),
-        _ => return Err(DecodeError::Invalid { field }),
-    };
-    let addr = SocketAddr::new(ip, reader.u16(field)?);
-    if is_node_addr(addr) {
-        Ok(addr)
-    } else {
-        Err(DecodeError::Invalid { field })
-    }
+    let addr = reader.addr("address")?;
+    DecodeError::check("address", is_node_addr(addr))?;
+    Ok(addr)
 }

@@ -26,7 +26,7 @@ use thiserror::Error;
 
 use crate::{
     detector::{Accusation, Seen},
-    identity::{Life, put_addr, take_addr},
+    identity::{Life, take_addr},
     limits::ADDR_BYTES_MAX,
     record::{Age, Record},
 };
@@ -218,7 +218,7 @@ impl<'a> Payload<'a> {
 
     pub(crate) fn want(addrs: &[SocketAddr]) -> Vec<u8> {
         write(WANT, |writer| {
-            addrs.iter().try_for_each(|addr| put_addr(writer, *addr))
+            addrs.iter().try_for_each(|addr| writer.addr(*addr))
         })
     }
 
@@ -251,11 +251,11 @@ impl Item {
                 writer.u8(3)?;
                 whom.life.encode(writer)?;
                 writer.u16(whom.incarnation)?;
-                put_addr(writer, *accuser)
+                writer.addr(*accuser)
             }
             Self::Forgotten(life) => writer.u8(4).and_then(|()| life.encode(writer)),
             Self::Own(record) => writer.u8(5).and_then(|()| record.encode(writer)),
-            Self::Unreached { seen_at } => writer.u8(6).and_then(|()| put_addr(writer, *seen_at)),
+            Self::Unreached { seen_at } => writer.u8(6).and_then(|()| writer.addr(*seen_at)),
         }
     }
 
@@ -365,7 +365,7 @@ fn take_list<T>(
 fn put_bound(writer: &mut Writer<'_>, bound: Option<SocketAddr>) -> Result<(), Full> {
     match bound {
         None => writer.u8(0),
-        Some(addr) => writer.u8(1).and_then(|()| put_addr(writer, addr)),
+        Some(addr) => writer.u8(1).and_then(|()| writer.addr(addr)),
     }
 }
 

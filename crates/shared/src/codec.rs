@@ -23,7 +23,6 @@
 //! question. News has the number 0, and so has a summary that asks for it.
 
 use alloc::{sync::Arc, vec, vec::Vec};
-use core::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
 use hobnob_wire::{DecodeError, Full, Generation, Reader, VarInt, Writer};
@@ -260,23 +259,14 @@ fn read_value(r: &mut Reader<'_>, max: usize) -> Read<Bytes> {
 }
 
 fn write_process(process: Process, w: &mut Writer<'_>) -> Result<(), Full> {
-    match process.addr.ip() {
-        IpAddr::V4(ip) => w.u8(4).and_then(|()| w.put(&ip.octets()))?,
-        IpAddr::V6(ip) => w.u8(6).and_then(|()| w.put(&ip.octets()))?,
-    }
-    w.u16(process.addr.port())?;
+    w.addr(process.addr)?;
     w.u64(process.generation.0)
 }
 
 fn read_process(r: &mut Reader<'_>) -> Read<Process> {
     let field = "item process";
-    let ip: IpAddr = match r.u8(field)? {
-        4 => r.array::<4>(field)?.into(),
-        6 => r.array::<16>(field)?.into(),
-        _ => return Err(DecodeError::Invalid { field }),
-    };
     Ok(Process {
-        addr: SocketAddr::new(ip, r.u16(field)?),
+        addr: r.addr(field)?,
         generation: Generation(r.u64(field)?),
     })
 }

@@ -1,5 +1,7 @@
 //! Bounded cursors: they never read past the end, and never write past the available room.
 
+use core::net::{IpAddr, SocketAddr};
+
 use thiserror::Error;
 
 use crate::varint::VarInt;
@@ -130,6 +132,20 @@ impl<'a> Reader<'a> {
     /// [`DecodeError::Missing`] when fewer are left.
     pub fn u16(&mut self, field: &'static str) -> Result<u16, DecodeError> {
         self.array(field).map(u16::from_be_bytes)
+    }
+
+    /// A socket address: 4 or 6, then the 4 or 16 bytes of the IP address, then the port.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Missing`] when it is cut short, [`DecodeError::Invalid`] for another first byte.
+    pub fn addr(&mut self, field: &'static str) -> Result<SocketAddr, DecodeError> {
+        let ip = match self.u8(field)? {
+            4 => self.array::<4>(field)?.into(),
+            6 => self.array::<16>(field)?.into(),
+            _ => return Err(DecodeError::Invalid { field }),
+        };
+        Ok(SocketAddr::new(ip, self.u16(field)?))
     }
 
     /// Four bytes.
@@ -336,6 +352,19 @@ impl<'a> Writer<'a> {
     /// [`Full`] when they do not fit.
     pub fn u16(&mut self, value: u16) -> Result<(), Full> {
         self.put(&value.to_be_bytes())
+    }
+
+    /// Appends a socket address, as [`Reader::addr`] reads it.
+    ///
+    /// # Errors
+    ///
+    /// [`Full`] when it does not fit. A part of it may have been written.
+    pub fn addr(&mut self, addr: SocketAddr) -> Result<(), Full> {
+        match addr.ip() {
+            IpAddr::V4(ip) => self.u8(4).and_then(|()| self.put(&ip.octets()))?,
+            IpAddr::V6(ip) => self.u8(6).and_then(|()| self.put(&ip.octets()))?,
+        }
+        self.u16(addr.port())
     }
 
     /// Appends four bytes.

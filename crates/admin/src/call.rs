@@ -7,11 +7,11 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use hobnob::RequestError;
+use hobnob::{Report, RequestError, USendError};
 use serde::de::IgnoredAny;
 
-use crate::api::{RequestBody, SendBody, SendReport, SendResult};
-use crate::error::{AdminError, Delivery, problem};
+use crate::api::{Problem, RequestBody, SendBody, SendReport, SendResult};
+use crate::error::AdminError;
 use crate::members::address;
 use crate::{AdminState, payload};
 
@@ -79,13 +79,13 @@ pub(crate) async fn send(
         if let Some(timeout) = timeout {
             call = call.timeout(timeout);
         }
-        summary(call.allow_reserved().await.iter())
+        summary(&call.allow_reserved().await, USendError::kind)
     } else {
         let mut call = state.mesh.send_many(body.command, &nodes, bytes, limit);
         if let Some(timeout) = timeout {
             call = call.timeout(timeout);
         }
-        summary(call.allow_reserved().await.iter())
+        summary(&call.allow_reserved().await, RequestError::kind)
     };
     Ok(Json(report))
 }
@@ -121,20 +121,18 @@ fn receivers<D>(state: &AdminState, body: &SendBody<D>) -> Result<Vec<SocketAddr
     }
 }
 
-fn summary<'a, E: Delivery + 'a>(
-    results: impl Iterator<Item = (SocketAddr, Result<(), &'a E>)>,
-) -> SendReport {
-    let results: Vec<_> = results
-        .map(|(address, result)| SendResult {
-            address,
-            ok: result.is_ok(),
-            problem: result.err().map(problem),
-        })
-        .collect();
-    let delivered = results.iter().filter(|result| result.ok).count();
+fn summary<E: ToString>(report: &Report<E>, kind: fn(&E) -> &'static str) -> SendReport {
+    let results = report.iter().map(|(address, result)| SendResult {
+        address,
+        ok: result.is_ok(),
+        problem: result.err().map(|error| Problem {
+            error: error.to_string(),
+            kind: kind(error).to_owned(),
+        }),
+    });
     SendReport {
-        delivered,
-        failed: results.len() - delivered,
-        results,
+        delivered: report.delivered(),
+        failed: report.failures().count(),
+        results: results.collect(),
     }
 }

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use hobnob::{ForgetError, RequestError, SendError, USendError};
+use hobnob::{ForgetError, RequestError};
 
 use crate::api::Problem;
 
@@ -52,7 +52,7 @@ impl IntoResponse for AdminError {
 }
 
 pub(crate) async fn no_such_path() -> AdminError {
-    let paths = "/members, /incompatible, /events, /stats, /why, /livez, /readyz, /metrics, /request, /send, /forget, /taken and /leave";
+    let paths = "/members, /incompatible, /events, /stats, /why, /livez, /readyz, /metrics, /request, /send, /join, /forget, /taken and /leave";
     AdminError::new(
         StatusCode::NOT_FOUND,
         "no_such_path",
@@ -100,49 +100,5 @@ impl From<ForgetError> for AdminError {
 impl From<QueryRejection> for AdminError {
     fn from(error: QueryRejection) -> Self {
         Self::bad_request(error.body_text())
-    }
-}
-
-/// An error of one delivery, reported together with the results of the others.
-pub(crate) trait Delivery: std::fmt::Display {
-    /// The kind of error in one word, for programs.
-    fn kind(&self) -> &'static str;
-}
-
-impl Delivery for SendError {
-    fn kind(&self) -> &'static str {
-        match self {
-            Self::Timeout => "timeout",
-            Self::PeerDown => "peer_down",
-            Self::PeerRestarted => "peer_restarted",
-            Self::NoHandler => "no_handler",
-            Self::Overloaded => "overloaded",
-            Self::TooManyPeers => "too_many_peers",
-            Self::TooLarge { .. } | Self::TooLargeForPeer => "too_large",
-            Self::Closed => "closed",
-            _ => "other",
-        }
-    }
-}
-
-impl Delivery for USendError {
-    fn kind(&self) -> &'static str {
-        match self {
-            Self::Timeout => "timeout",
-            Self::PeerDown => "peer_down",
-            Self::PeerRestarted => "peer_restarted",
-            Self::TooManyPeers => "too_many_peers",
-            Self::TooLarge { .. } => "too_large",
-            Self::Closed => "closed",
-            _ => "other",
-        }
-    }
-}
-
-/// Returns the error of one delivery as a [`Problem`].
-pub(crate) fn problem(error: &impl Delivery) -> Problem {
-    Problem {
-        error: error.to_string(),
-        kind: error.kind().to_owned(),
     }
 }

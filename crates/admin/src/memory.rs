@@ -138,19 +138,19 @@ impl Share {
     pub(crate) fn hold(mut self, bytes: impl AsRef<[u8]> + Send + 'static) -> Bytes {
         let spare = self.0.num_permits().saturating_sub(bytes.as_ref().len());
         drop(self.0.split(spare));
-        Bytes::from_owner(Held {
+        Bytes::from_owner(Charged {
             bytes,
             _share: self,
         })
     }
 }
 
-struct Held<T> {
+struct Charged<T> {
     bytes: T,
     _share: Share,
 }
 
-impl<T: AsRef<[u8]>> AsRef<[u8]> for Held<T> {
+impl<T: AsRef<[u8]>> AsRef<[u8]> for Charged<T> {
     fn as_ref(&self) -> &[u8] {
         self.bytes.as_ref()
     }

@@ -269,6 +269,23 @@ impl RequestError {
     }
 }
 
+impl USendError {
+    /// Returns the kind of error in one word, as [`RequestError::kind`] does.
+    pub const fn kind(&self) -> &'static str {
+        match self {
+            Self::Timeout => "timeout",
+            Self::PeerDown => "peer_down",
+            Self::PeerRestarted => "peer_restarted",
+            Self::TooLarge { .. } => "too_large",
+            Self::Reserved { .. } => "reserved",
+            Self::Encode(_) => "encode",
+            Self::BadAddress => "bad_address",
+            Self::TooManyPeers => "too_many_peers",
+            Self::Closed => "closed",
+        }
+    }
+}
+
 impl From<DeliveryError> for RequestError {
     fn from(error: DeliveryError) -> Self {
         match error {

@@ -280,7 +280,7 @@ impl Incompatibility {
 }
 
 /// Returns the names of a node's keys. Empty if it does not seal.
-fn own_keys(endpoint: &Endpoint) -> Vec<String> {
+pub(crate) fn own_keys(endpoint: &Endpoint) -> Vec<String> {
     let keys = endpoint.sessions().suite().keys().iter();
     let keys = keys.filter(|key| **key != KeyName::NONE);
     keys.map(ToString::to_string).collect()

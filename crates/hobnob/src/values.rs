@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    net::SocketAddr,
     sync::{Arc, LazyLock},
 };
 
@@ -106,7 +105,7 @@ impl Mesh {
     pub fn remove_value(&self, key: &str) -> bool {
         let removed = self.inner.change(|core, now| {
             core.endpoint
-                .change_shared(now, |inner, now| inner.remove_value(now, key))
+                .change_shared(now, |shared, now| shared.remove_value(now, key))
         });
         self.show_values(removed);
         removed
@@ -142,7 +141,7 @@ pub(crate) fn set(
         key: key.to_owned(),
         source,
     })?;
-    Ok(endpoint.change_shared(now, |inner, now| inner.set_value(now, key, packed.into()))?)
+    Ok(endpoint.change_shared(now, |data, now| data.set_value(now, key, packed.into()))?)
 }
 
 /// The values of a node that has set none, or whose values are not known.
@@ -192,21 +191,18 @@ impl Unpacked {
         {
             return unpacked.clone();
         }
-        let unpacked = Arc::new(self.unpack(process.addr, set));
+        let unpacked = Arc::new(self.unpack(set));
         self.by_process
             .insert(process, (set.version(), unpacked.clone()));
         unpacked
     }
 
-    fn unpack(&mut self, node: SocketAddr, set: &ValueSet) -> Map {
+    fn unpack(&mut self, set: &ValueSet) -> Map {
         let mut map = Map::new();
         for (key, packed) in set.iter() {
             match Value::unpack(packed) {
                 Ok(value) => drop(map.set(&**key, value)),
-                Err(error) => {
-                    self.unreadable += 1;
-                    tracing::debug!(%node, key = &**key, %error, "a value cannot be read");
-                }
+                Err(_) => self.unreadable += 1,
             }
         }
         map

@@ -223,7 +223,7 @@ impl Relays {
         let is_full = self.remembered + origin.decided.len() > REMEMBERED_MAX + before
             || origin.decided.len() > REMEMBERED_PER_ORIGIN_MAX;
         if is_full && let Some((oldest, _)) = origin.decided.pop_first() {
-            origin.floor = oldest + 1;
+            origin.floor = oldest.saturating_add(1);
         }
         self.remembered = self.remembered + origin.decided.len() - before;
         outcome

@@ -32,8 +32,6 @@ use crate::{
 pub(crate) struct Settings {
     pub(crate) address: SocketAddr,
     pub(crate) reach: Reach,
-    /// The names of the node's keys. Empty if the node is not sealed.
-    pub(crate) keys: Vec<String>,
     pub(crate) datagram_bytes_max: usize,
     pub(crate) message_bytes_max: usize,
     pub(crate) request_timeout: Duration,

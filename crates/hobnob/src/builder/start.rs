@@ -141,16 +141,11 @@ impl Options {
         if looks_for_others {
             first_from = now + FIRST_AFTER;
         } else {
-            endpoint.change_shared(now, |inner, _| inner.declare_synced());
+            endpoint.change_shared(now, |shared, _| shared.declare_synced());
         }
         let settings = Settings {
             address,
             reach,
-            keys: keys
-                .iter()
-                .flat_map(|keys| keys.ring.names())
-                .map(ToString::to_string)
-                .collect(),
             datagram_bytes_max: datagram_bytes,
             message_bytes_max,
             request_timeout: self.request_timeout.unwrap_or(REQUEST_TIMEOUT),

@@ -41,7 +41,7 @@ use turns::Turns;
 use crate::{
     builder::StartError,
     driver::{Inner, NEVER},
-    events::Event,
+    events::{Event, own_keys},
     lock::Mutex,
     peers::Remembered,
 };
@@ -137,11 +137,14 @@ async fn greet_again_and_again(inner: &Inner, resolver: &Resolver, seeds: &mut V
             let members = core.endpoint.members();
             (members.is_alone(), members.address_taken_by().is_some())
         };
-        let mut joined = inner.joined.take();
+        let joined = inner.joined.take();
         let is_new = !joined.is_empty();
-        joined.retain(|name| !seeds.iter().any(|seed| seed.has_name(name)));
-        solitude.seeds.extend(joined.iter().cloned());
-        seeds.extend(joined.into_iter().map(Source::Name).map(Seed::new));
+        for name in joined {
+            if !seeds.iter().any(|seed| seed.has_name(&name)) {
+                solitude.seeds.push(name.clone());
+                seeds.push(Seed::new(Source::Name(name)));
+            }
+        }
         solitude.look(inner, is_alone && !is_silent);
         if is_new || is_alone || greeted.elapsed() >= reunion_pause(reunions) {
             reunions = if is_alone { 0 } else { reunions + 1 };
@@ -201,10 +204,11 @@ impl Solitude {
         let lasts = self.since.elapsed();
         if lasts >= self.next {
             self.next = lasts * 2;
+            let keys = own_keys(&inner.core().endpoint);
             inner.tell_event(Event::Alone {
                 seeds: self.seeds.clone(),
                 lasts,
-                keys: inner.settings.keys.clone(),
+                keys,
             });
         }
     }

@@ -1,10 +1,11 @@
 //! Shuts a node down in good order.
 //!
 //! 1. Go Offline at once, on this node and in the cluster: admission refuses new clients, permits report it, calls and
-//!    handlers go on.
+//!    handlers go on. The other nodes get at least 150 ms to see that.
 //! 2. Wait for the permits and for running handlers, at most for the shutdown timeout. Meanwhile a node that stays
 //!    copies the shared data that only this node has.
-//! 3. Wait up to a second for reliable messages that are under way.
+//! 3. Hand on the shared data that was written meanwhile. That may take the rest of the shutdown timeout, within 1 to 30
+//!    seconds. Then wait up to a second for reliable messages that are under way.
 //! 4. End the calls that are still open with `Closed`. Then say goodbye until every live peer has confirmed it, for a
 //!    limited time.
 //! 5. Close: handlers are dropped, the port is free.
@@ -224,15 +225,20 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
         future::pending::<()>().await;
     };
     tokio::select! {
+        biased;
         () = end_work => {}
         () = hand_on_meanwhile => {}
     }
     let permits_outstanding = inner.admission.permits();
     let handlers_cut_off = handlers_at_work(inner);
-    // The last handlers may have written shared data.
     let ended = Instant::now();
     let until = until.clamp(ended + FLUSH_TIMEOUT, ended + HANDOVER_TIMEOUT);
-    let shared_left_behind = hand_on(inner, until).await;
+    // A handover that is still under way covers only the data from before it began. So another one follows for what the
+    // last handlers wrote. It ends at once if they wrote nothing.
+    let shared_left_behind = match hand_on(inner, until).await {
+        0 => hand_on(inner, until).await,
+        left_behind => left_behind,
+    };
     let flushed = flush(inner).await;
     inner.end_calls();
     let (confirmed, peers) = say_goodbye(inner).await;

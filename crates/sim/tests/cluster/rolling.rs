@@ -196,3 +196,44 @@ fn it_survives_one_that_does_not_wait_for_copies() {
         assert_eq!(left_of_much(seed, sees_others), 200, "seed {seed}");
     }
 }
+
+/// The last handler ends while the node that stays is still copying what there was before.
+#[test]
+fn what_is_written_during_the_handover_is_handed_on_too() {
+    fn write(mesh: &Mesh, keys: std::ops::Range<u32>) {
+        for key in keys {
+            let written = mesh.shared().set(&key.to_string(), vec![7_u8; 30_000]);
+            written.expect("there is room");
+        }
+    }
+
+    for seed in 0..8 {
+        let mut cluster = Cluster::new(seed);
+        let [leaves, stays] = [(); 2].map(|()| cluster.node("server", |_| async {}));
+        let egress = Some(Link {
+            bits_per_second: 20_000_000,
+            queue_bytes: 1 << 18,
+        });
+        cluster.set_host(
+            leaves,
+            Host {
+                egress,
+                ..Host::default()
+            },
+        );
+        cluster.run_for(secs(8));
+        cluster.run(leaves, move |mesh| async move {
+            write(&mesh, 0..100);
+            let handler = move |cx: Context, (): ()| async move {
+                tokio::time::sleep(Duration::from_millis(200 * seed)).await;
+                write(cx.mesh(), 100..200);
+                Ok::<_, String>(())
+            };
+            mesh.handle(WORK, handler).expect("the command is free");
+            mesh.send(WORK, mesh.address(), ()).await.expect("it runs");
+        });
+        assert_eq!(cluster.shutdown(leaves).shared_left_behind, 0);
+        let entries = cluster.mesh(stays).shared().entries();
+        assert_eq!(entries.len(), 200, "seed {seed}");
+    }
+}

@@ -1,12 +1,9 @@
 //! Reliable fan-out.
 
-use std::{collections::BTreeMap, future::IntoFuture, net::SocketAddr, time::Duration};
+use std::{collections::BTreeMap, future::poll_fn, net::SocketAddr, task::Poll, time::Duration};
 
 use bytes::Bytes;
-use futures_util::{
-    future::BoxFuture,
-    stream::{self, StreamExt},
-};
+use futures_util::{FutureExt, future::BoxFuture};
 use hobnob_endpoint::{messaging::CallKind, wire::StreamId};
 
 use super::{
@@ -122,17 +119,31 @@ impl SendMany {
     async fn send_to_each(self, payload: &Bytes) -> Report {
         let Message { mesh, command, .. } = &self.message;
         let deadline = mesh.inner.clock.now() + self.message.timeout;
-        let sends = self.processes().into_iter().enumerate().map(|(place, to)| {
+        let mut waiting = self.processes().into_iter().enumerate().map(|(place, to)| {
             let outbound = Outbound::new(to, self.kind, *command, payload.clone(), deadline);
-            let call = UnderWay::<()>::new(mesh.clone(), outbound);
-            async move { (place, call.await) }
+            (place, UnderWay::new(mesh.clone(), outbound))
         });
         let mut results = vec![Err(SendError::Closed); self.to.each().len()];
-        let mut ended = stream::iter(sends).buffer_unordered(self.limit);
-        while let Some((place, result)) = ended.next().await {
-            results[place] = result;
-        }
-        drop(ended);
+        let mut under_way = Vec::new();
+        // `buffer_unordered` would wake its own task after each pass, and with it a second worker thread. To poll
+        // all sends costs less than that: some nanoseconds each, where a datagram takes microseconds.
+        poll_fn(|cx| {
+            let mut goes_on = |(place, send): &mut (usize, UnderWay<()>)| {
+                let ended = send.poll_unpin(cx);
+                ended.map(|result| results[*place] = result).is_pending()
+            };
+            under_way.retain_mut(&mut goes_on);
+            let room = self.limit - under_way.len();
+            if room.min(waiting.len()) > 0 {
+                let next = (&mut waiting).filter_map(|mut it| goes_on(&mut it).then_some(it));
+                mesh.inner.together(|| under_way.extend(next.take(room)));
+            }
+            match under_way.is_empty() {
+                true => Poll::Ready(()),
+                false => Poll::Pending,
+            }
+        })
+        .await;
         self.to.report(&results)
     }
 

@@ -44,6 +44,15 @@ impl Inner {
         Some(token)
     }
 
+    /// Lets `begin` begin several calls, which are then sent as a single call would be: by this task, if it is the
+    /// first caller since a call ended.
+    pub(crate) fn together(&self, begin: impl FnOnce()) {
+        let is_alone = self.calls().begun == 0;
+        let combiner = is_alone.then(|| self.submissions().core_changed(Combiner::Caller));
+        begin();
+        self.start(combiner.flatten());
+    }
+
     /// Returns how a call ended, once it has.
     pub(crate) fn poll(&self, token: Token, waker: &Waker) -> Poll<Outcome> {
         let ended = self.calls().poll(token, waker);

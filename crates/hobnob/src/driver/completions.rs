@@ -149,7 +149,8 @@ impl Ended {
             self.told.extend(told);
         }
         drop(calls);
-        let woken = self.told.len();
+        // The calls of a fan-out have one caller.
+        let woken = self.told.chunk_by(|a, b| a.0.will_wake(&b.0)).count();
         // Done after the calls are unlocked, so that callers do not wait for the lock.
         for (waker, asked, error) in self.told.drain(..) {
             waker.wake();

@@ -34,9 +34,16 @@ const SLEEP_MAX: Duration = Duration::from_secs(3_600);
 /// Pause after the socket failed to receive, so that the loop does not spin on a broken socket.
 const RECEIVE_ERROR_PAUSE: Duration = Duration::from_millis(10);
 
-/// A batch is taken in over this many rounds. The answers of each round are sent at once, so that the other side can go
+/// A batch is taken in over at most this many rounds. The answers of each round are sent at once, so that the other side can go
 /// on meanwhile.
 const PARTS: usize = 4;
+
+/// A batch gets no more than one round for this many bytes. For less, a round costs more than it gains.
+const PART_BYTES: usize = 8 << 10;
+
+/// How many full batches are read before other tasks run. The acks of a fan-out are one datagram each, and its caller
+/// can send more at once if it gets many of them together.
+const BATCHES_MAX: u32 = 4;
 
 /// Drives a node. When this future ends or is dropped, the node ends, even if the future never ran because its runtime
 /// ended first.
@@ -99,7 +106,7 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
     tokio::pin!(closed);
     let sleep = tokio::time::sleep(Duration::ZERO);
     tokio::pin!(sleep);
-    let mut woken = 0;
+    let (mut woken, mut batches) = (0, 0);
     // Another task may have had the driver until now, and its handlers may have taken long. So the answers that wait
     // are sent first, signs of life among them.
     driver.inbox.submit(&inner);
@@ -132,11 +139,13 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
         if driver.has_more {
             // A socket that never runs dry must not keep the other tasks of this thread waiting. But if a timer is due,
             // the socket is read to its end at once: with hundreds of nodes on one thread, the next turn is far away.
-            if driver.rounds_overdue == 0 {
+            batches = (batches + 1) % BATCHES_MAX;
+            if batches == 0 && driver.rounds_overdue == 0 {
                 yield_now().await;
             }
             continue;
         }
+        batches = 0;
         if !inner.submissions().end_as_driver() {
             continue;
         }
@@ -211,7 +220,9 @@ impl Driver {
         for block in 0..received {
             self.datagrams.extend(self.blocks.datagrams(block));
         }
-        self.part = self.datagrams.len().div_ceil(PARTS);
+        let bytes: usize = self.blocks.metas[..received].iter().map(|it| it.len).sum();
+        let parts = bytes.div_ceil(PART_BYTES).clamp(1, PARTS);
+        self.part = self.datagrams.len().div_ceil(parts);
     }
 
     /// Sends all that there is to send, and sets the alarm for the next deadline. Returns whether the core has events.

@@ -114,6 +114,14 @@ impl Sender {
             return Visit::Done;
         };
         while let Some(transmit) = self.transmits.front() {
+            #[cfg(target_os = "linux")]
+            if let Socket::Udp(socket) = &**socket
+                && let (transmits, _) = self.transmits.as_slices()
+                && let sent @ 1.. = socket.send_several(transmits, &self.buffer[self.start..])
+            {
+                self.start += self.transmits.drain(..sent).map(|it| it.len).sum::<usize>();
+                continue;
+            }
             let end = self.start + transmit.len;
             let datagram_bytes = transmit.segment_size.unwrap_or(transmit.len);
             match socket.send(transmit, &self.buffer[self.start..end]) {

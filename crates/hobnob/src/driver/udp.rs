@@ -18,6 +18,9 @@ use super::{
 /// thirty peers on loopback fit. The kernel grants at most `net.core.rmem_max`.
 const SOCKET_BUFFER_BYTES: usize = 4 << 20;
 
+/// The most transmits in one system call. It bounds the work that is repeated after each one that the kernel refuses.
+const SEVERAL_MAX: usize = 64;
+
 /// A bound socket and the abilities of the kernel for it.
 ///
 /// The runtime watches the socket for reading only. The kernel reports new room each time a datagram has left. So if
@@ -51,6 +54,8 @@ impl UdpSocket {
         let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
         let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
         let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
+        // quinn-udp asks for the ECN bits of each datagram, which Hobnob does not use.
+        let _ = socket.set_recv_tos_v4(false);
         let io = register(socket.into(), Interest::READABLE)?;
         Ok(Self {
             io,
@@ -97,14 +102,8 @@ impl UdpSocket {
 
     /// Passes datagrams to the kernel. If it has no room, returns `WouldBlock` and sends nothing.
     pub(crate) fn send(&self, transmit: &Transmit, contents: &[u8]) -> io::Result<()> {
-        let destination = match transmit.to.ip() {
-            IpAddr::V4(ip) if self.is_dual => {
-                SocketAddr::new(ip.to_ipv6_mapped().into(), transmit.to.port())
-            }
-            _ => transmit.to,
-        };
-        if transmit.segment_size.is_none() && self.send_from.is_none() {
-            // Without control messages the kernel needs a fifteenth less time.
+        let destination = self.destination(transmit);
+        if self.is_plain(transmit) {
             return self.io.get_ref().send_to(contents, destination).map(drop);
         }
         let transmit = quinn_udp::Transmit {
@@ -116,6 +115,36 @@ impl UdpSocket {
         };
         let socket = UdpSockRef::from(self.io.get_ref());
         self.state.try_send(socket, &transmit)
+    }
+
+    /// Passes the first transmits to the kernel in one system call, if there are several plain ones. Returns how many
+    /// it took. If the next one has failed, [`send`](Self::send) tells why.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn send_several(&self, transmits: &[Transmit], mut contents: &[u8]) -> usize {
+        use rustix::net::{MMsgHdr, SendFlags, sendmmsg};
+        let plain = transmits.iter().take_while(|it| self.is_plain(it));
+        if plain.clone().nth(1).is_none() {
+            return 0;
+        }
+        let mut parts = Vec::from_iter(plain.take(SEVERAL_MAX).map_while(|it| {
+            let datagram = [io::IoSlice::new(contents.split_off(..it.len)?)];
+            Some((self.destination(it).into(), datagram, Default::default()))
+        }));
+        let parts = parts.iter_mut();
+        let headers = parts.map(|(to, bytes, none)| MMsgHdr::new_with_addr(to, bytes, none));
+        sendmmsg(&self.io, &mut Vec::from_iter(headers), SendFlags::empty()).unwrap_or(0)
+    }
+
+    /// Returns whether a transmit needs no control messages. Without them the kernel needs a fifteenth less time.
+    const fn is_plain(&self, transmit: &Transmit) -> bool {
+        transmit.segment_size.is_none() && self.send_from.is_none()
+    }
+
+    fn destination(&self, Transmit { to, .. }: &Transmit) -> SocketAddr {
+        match to.ip() {
+            IpAddr::V4(ip) if self.is_dual => (ip.to_ipv6_mapped(), to.port()).into(),
+            _ => *to,
+        }
     }
 
     /// Receives one batch. The result says whether the socket may hold more.
@@ -176,3 +205,7 @@ impl UdpSocket {
 fn register(socket: StdSocket, interest: Interest) -> io::Result<AsyncFd<StdSocket>> {
     AsyncFd::with_interest(socket, interest)
 }
+
+#[cfg(test)]
+#[path = "../../tests/unit/udp.rs"]
+mod tests;

@@ -1,6 +1,9 @@
 //! Runs the handlers of one command, one after the other.
 
-use std::{any::Any, panic::AssertUnwindSafe};
+use std::{
+    any::Any,
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 
 use bytes::Bytes;
 use futures_util::{FutureExt, future::BoxFuture};
@@ -48,30 +51,29 @@ pub(super) fn run_until_answer(
     chain: Chain,
     context: Context,
     payload: Bytes,
-) -> BoxFuture<'static, Answered> {
-    Box::pin(async move {
-        let [others @ .., last] = &*chain else {
-            return Answered {
-                handled: Ok(None),
-                rest: None,
-            };
-        };
-        for (index, handler) in others.iter().enumerate() {
+) -> impl Future<Output = Answered> + Unpin {
+    let last = |handled| Answered {
+        handled,
+        rest: None,
+    };
+    // Most commands have one handler, which needs no second allocation.
+    if let [only] = &*chain {
+        return run(only, context, payload).map(last).left_future();
+    }
+    let each = async move {
+        for (index, handler) in chain.iter().enumerate() {
             match run(handler, context.clone(), payload.clone()).await {
                 Ok(None) => {}
                 handled => {
-                    let goes_on = handled.is_ok();
+                    let goes_on = handled.is_ok() && index + 1 < chain.len();
                     let rest = goes_on.then(|| run_all(chain.clone(), index + 1, context, payload));
                     return Answered { handled, rest };
                 }
             }
         }
-        // Most commands have one handler. It gets no copies, which would cost a request several atomic operations.
-        Answered {
-            handled: run(last, context, payload).await,
-            rest: None,
-        }
-    })
+        last(Ok(None))
+    };
+    each.boxed().right_future()
 }
 
 fn complain(context: &Context, error: &str) {
@@ -88,10 +90,15 @@ fn complain(context: &Context, error: &str) {
 }
 
 /// Runs one handler. A panic becomes an error like any other, even if it happens while the handler's data is dropped.
-async fn run(handler: &ErasedHandler, context: Context, payload: Bytes) -> Handled {
-    let running = async { handler.call(context, payload).await };
-    let handled = AssertUnwindSafe(running).catch_unwind().await;
-    handled.unwrap_or_else(|panic| Err(panic_text(panic.as_ref())))
+fn run(
+    handler: &ErasedHandler,
+    context: Context,
+    payload: Bytes,
+) -> impl Future<Output = Handled> + Unpin + use<> {
+    let running = catch_unwind(AssertUnwindSafe(|| handler.call(context, payload)));
+    let running = running.unwrap_or_else(|panic| async move { Err(panic_text(&*panic)) }.boxed());
+    let caught = AssertUnwindSafe(running).catch_unwind();
+    caught.map(|handled| handled.unwrap_or_else(|panic| Err(panic_text(&*panic))))
 }
 
 fn panic_text(panic: &(dyn Any + Send)) -> String {

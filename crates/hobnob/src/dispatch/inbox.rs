@@ -244,7 +244,7 @@ fn run_request(
     running: &Running,
     (key, until): (RequestKey, tokio::time::Instant),
     command: u16,
-    mut work: BoxFuture<'static, Answered>,
+    mut work: impl Future<Output = Answered> + Unpin + Send + 'static,
 ) -> Option<Handled> {
     let mesh = laps.mesh;
     if let Some(answered) = (&mut work).now_or_never() {

@@ -46,10 +46,10 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     let chain = inner.handlers.chain(command);
     let chain = chain.ok_or(RequestError::NoHandler)?;
     let until = inner.clock.to_tokio(deadline);
-    let work = chain::run_until_answer(chain, context(&mesh, command, Some(until)), payload);
+    let context = context(&mesh, command, Some(until));
     let handling = async {
         let at_work = AtWork::begin(&mesh, command);
-        let answered = work.await;
+        let answered = chain::run_until_answer(chain, context, payload).await;
         drop(at_work);
         answered.count_error(&mesh, command);
         run_rest(&mesh, answered.rest);

@@ -140,11 +140,7 @@ impl Endpoint {
                     self.gossip.observed_restart(now, addr, generation);
                 }
                 self.gossip_queue.release(peer);
-                self.events.push_back(Event::Connected {
-                    peer,
-                    addr,
-                    generation,
-                });
+                self.events.push_back(Event::Connected(addr));
                 // The other side may use the session only after it has received something in it.
                 if initiator || self.own_address.is_asking() {
                     self.messaging.ping(peer);
@@ -193,7 +189,7 @@ impl Endpoint {
         } else if is_asked_again {
             self.sessions.connect(now, addr);
         }
-        self.events.push_back(Event::Unreachable { addr, reason });
+        self.events.push_back(Event::Unreachable(addr, reason));
     }
 
     fn on_gossip_event(&mut self, now: Instant, event: gossip::Event) {

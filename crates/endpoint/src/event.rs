@@ -7,7 +7,7 @@ use hobnob_gossip as gossip;
 use hobnob_messaging as messaging;
 use hobnob_session as session;
 use hobnob_shared as shared;
-use hobnob_wire::{Command, Generation, Peer};
+use hobnob_wire::Command;
 use thiserror::Error;
 
 use crate::strangers::StrangerReason;
@@ -33,15 +33,8 @@ pub enum Event {
     },
     /// This node's copy of the shared data has changed.
     Shared(shared::Event),
-    /// A session with a peer has begun.
-    Connected {
-        /// The peer.
-        peer: Peer,
-        /// Its address.
-        addr: SocketAddr,
-        /// Which process is at the address.
-        generation: Generation,
-    },
+    /// A session with the node at this address has begun.
+    Connected(SocketAddr),
     /// This node and another one cannot talk to each other, or one refuses the other. Reported once for each address
     /// and reason, and again after ten minutes if it continues. The address may be forged.
     Stranger {
@@ -51,12 +44,7 @@ pub enum Event {
         reason: StrangerReason,
     },
     /// An attempt to reach the address ended without a session.
-    Unreachable {
-        /// The address.
-        addr: SocketAddr,
-        /// The reason.
-        reason: session::FailedReason,
-    },
+    Unreachable(SocketAddr, session::FailedReason),
 }
 
 /// Why [`Endpoint::handle_timeout`](crate::Endpoint::handle_timeout) has to be called.

@@ -8,7 +8,6 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
 
-use bytes::Bytes;
 use hobnob_gossip::{self as gossip, DeclaredState, Identity};
 use hobnob_messaging::{Call, CallKind, Token, limits::ASIDE_BYTES_PEER_MAX};
 use hobnob_shared::{
@@ -17,7 +16,7 @@ use hobnob_shared::{
 };
 use hobnob_wire::{Command, Generation, Instant, Peer, limits::INNER_BYTES_MIN};
 
-use crate::{calling::Target, endpoint::Endpoint, event::CallError};
+use crate::{calling::Target, endpoint::Endpoint};
 
 /// How long a payload may take. If it does not arrive in time, a later comparison with any reachable member finds the
 /// difference.
@@ -125,32 +124,21 @@ impl Endpoint {
     }
 
     pub(crate) fn send_shared(&mut self, now: Instant, transmit: Transmit) {
-        let Transmit { to, payload } = transmit;
-        let len = payload.len();
-        match self.try_send_shared(now, to, payload) {
-            Ok(token) => {
-                let payloads = &mut self.shared_under_way.payloads;
-                payloads.insert(token.0, (to, len));
-            }
-            Err(_) => self.shared.handle_sent(now, to, len, false),
+        let (to, len) = (transmit.to, transmit.payload.len());
+        match self.try_send_shared(now, transmit) {
+            Some(Token(token)) => _ = self.shared_under_way.payloads.insert(token, (to, len)),
+            None => self.shared.handle_sent(now, to, len, false),
         }
     }
 
-    fn try_send_shared(
-        &mut self,
-        now: Instant,
-        to: SocketAddr,
-        payload: Bytes,
-    ) -> Result<Token, CallError> {
-        if self.gossip.is_leaving() {
-            return Err(CallError::PeerDown);
-        }
-        let generation = self.sharer_at(to).ok_or(CallError::PeerDown)?;
+    fn try_send_shared(&mut self, now: Instant, transmit: Transmit) -> Option<Token> {
+        let Transmit { to, payload } = transmit;
+        let generation = self.sharer_at(to).filter(|_| !self.gossip.is_leaving())?;
         let target = Target {
             addr: to,
             generation: Some(generation),
         };
-        let peer = self.peer(now, target)?;
+        let peer = self.peer(now, target).ok()?;
         self.shared_under_way.last += 1;
         let token = Token(self.shared_under_way.last);
         let call = Call {
@@ -159,8 +147,8 @@ impl Endpoint {
             deadline: now + TIMEOUT,
             token,
         };
-        self.messaging.call(now, peer, CallKind::Aside, call)?;
-        Ok(token)
+        self.messaging.call(now, peer, CallKind::Aside, call).ok()?;
+        Some(token)
     }
 
     /// The process at `addr` that may get shared data: a live member, or a process with a session that membership does

@@ -2,7 +2,7 @@
 //! cluster, run another version of the protocol or the application, or do not answer at the address that they
 //! advertise. If two nodes do not see each other, an operator finds the reason on both.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use core::{net::SocketAddr, time::Duration};
 
 use hobnob_session::Mismatch;
@@ -47,7 +47,6 @@ pub enum StrangerReason {
 #[derive(Debug, Default)]
 pub(crate) struct Strangers {
     told: BTreeMap<SocketAddr, (StrangerReason, Instant)>,
-    by_time: BTreeSet<(Instant, SocketAddr)>,
     /// How many may be reported now, and since when that is so.
     allowed: Option<(u32, Instant)>,
     untold: u64,
@@ -64,15 +63,13 @@ impl Strangers {
             self.untold += 1;
             return false;
         }
-        if let Some((_, at)) = known {
-            self.by_time.remove(&(at, addr));
-        } else if self.told.len() >= STRANGERS_MAX
-            && let Some((_, oldest)) = self.by_time.pop_first()
+        if known.is_none()
+            && self.told.len() >= STRANGERS_MAX
+            && let Some((&oldest, _)) = self.told.iter().min_by_key(|(_, (_, at))| *at)
         {
             self.told.remove(&oldest);
         }
         self.told.insert(addr, (reason, now));
-        self.by_time.insert((now, addr));
         true
     }
 
@@ -113,13 +110,9 @@ impl Endpoint {
     /// Removes a node from the strangers, because it has a session now. One exception: a node that gets no answer at
     /// this node's advertised address can still have a session, and stays a stranger.
     pub(crate) fn no_stranger(&mut self, addr: SocketAddr) {
-        let Strangers { told, by_time, .. } = &mut self.strangers;
-        let known = told.get(&addr).copied();
-        if let Some((reason, at)) = known
-            && !matches!(reason, StrangerReason::HasNoAnswer { .. })
-        {
-            told.remove(&addr);
-            by_time.remove(&(at, addr));
+        let known = self.strangers.told.get(&addr);
+        if !matches!(known, Some((StrangerReason::HasNoAnswer { .. }, _))) {
+            self.strangers.told.remove(&addr);
         }
     }
 }

@@ -11,7 +11,7 @@ use rand::{TryRng, rngs::SysRng};
 
 use crate::{
     builder::StartError,
-    driver::{Clock, Socket},
+    driver::{Clock, Socket, UdpSocket},
     seeds::Resolver,
     simulation::Machine,
 };
@@ -32,7 +32,7 @@ pub(crate) struct Ground {
 impl Ground {
     /// Sets up a node on the operating system: a socket bound to `bind`, the system's clock and its random numbers.
     pub(crate) fn system(bind: SocketAddr) -> Result<Self, StartError> {
-        let socket = Socket::bind(bind).map_err(|source| bind_error(bind, source))?;
+        let socket = UdpSocket::bind(bind).map_err(|source| bind_error(bind, source))?;
         let bound = socket
             .local_addr()
             .map_err(|source| bind_error(bind, source))?;
@@ -41,7 +41,7 @@ impl Ground {
             .try_fill_bytes(&mut seed)
             .map_err(|_| StartError::NoEntropy)?;
         Ok(Self {
-            socket,
+            socket: Socket::Udp(socket),
             bound,
             clock: Clock::start(),
             resolver: Resolver::System,

@@ -188,10 +188,6 @@ impl VirtualSocket {
 // The process's side, with the same methods as the UDP socket.
 
 impl VirtualSocket {
-    pub(crate) const fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.address)
-    }
-
     pub(crate) const fn segments_max(&self) -> usize {
         SEGMENTS_MAX
     }

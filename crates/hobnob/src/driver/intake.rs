@@ -116,7 +116,7 @@ impl Driver {
                 }
             }
             endpoint::Event::Shared(change) => self.inner.tell_shared(change),
-            endpoint::Event::Connected { .. } | endpoint::Event::Unreachable { .. } => {
+            endpoint::Event::Connected(_) | endpoint::Event::Unreachable(..) => {
                 self.inner.connected.notify_waiters();
             }
             _ => {}

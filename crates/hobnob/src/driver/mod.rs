@@ -55,3 +55,4 @@ pub(crate) use reach::{Reach, why_never};
 pub(crate) use run::run;
 pub(crate) use sender::Visit;
 pub(crate) use socket::{Batch, Socket};
+pub(crate) use udp::UdpSocket;

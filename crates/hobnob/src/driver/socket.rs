@@ -2,11 +2,7 @@
 //!
 //! An enum instead of a trait object: for the kernel's socket it costs one branch that always goes the same way.
 
-use std::{
-    io,
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-};
+use std::{io, net::IpAddr, sync::Arc};
 
 use hobnob_endpoint::wire::Transmit;
 
@@ -31,19 +27,11 @@ macro_rules! with {
 }
 
 impl Socket {
-    pub(crate) fn bind(addr: SocketAddr) -> io::Result<Self> {
-        UdpSocket::bind(addr).map(Self::Udp)
-    }
-
     /// Sends from the address `ip` of this machine from now on.
     pub(crate) const fn send_from(&mut self, ip: Option<IpAddr>) {
         if let Self::Udp(socket) = self {
             socket.send_from(ip);
         }
-    }
-
-    pub(crate) fn local_addr(&self) -> io::Result<SocketAddr> {
-        with!(self, socket => socket.local_addr())
     }
 
     /// Returns how many bytes of datagrams can wait until they are read. `None` if the system does not say.

@@ -43,9 +43,7 @@ impl<'a> Member<'a> {
     pub(super) fn hash(self, key: u64) -> u64 {
         match self {
             Self::Named(name) => {
-                let mut bytes = Vec::with_capacity(1 + name.len());
-                bytes.push(b'n');
-                bytes.extend_from_slice(name.as_bytes());
+                let bytes = [b"n", name.as_bytes()].concat();
                 XxHash3_64::oneshot_with_seed(key, &bytes)
             }
             Self::At(address) => {

@@ -266,11 +266,11 @@ struct Seed {
 }
 
 impl Seed {
-    const fn new(source: Source) -> Self {
+    fn new(source: Source) -> Self {
         Self {
             source,
             is_looked_up: false,
-            turns: Turns::new(),
+            turns: Turns::default(),
             is_missing: false,
         }
     }

@@ -10,16 +10,12 @@ use crate::pick::Dice;
 pub(super) const GREETED_AT_ONCE_MAX: usize = 64;
 
 /// Goes through a list of addresses that may differ at each try.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Turns {
     last: Option<SocketAddr>,
 }
 
 impl Turns {
-    pub(super) const fn new() -> Self {
-        Self { last: None }
-    }
-
     /// Returns the next addresses. Each node begins at a random place, so that not all nodes greet the same ones.
     pub(super) fn next(
         &mut self,

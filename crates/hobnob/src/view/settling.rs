@@ -122,11 +122,7 @@ fn is_member(node: &Node) -> bool {
 
 /// Returns whether both lists hold the same processes.
 fn is_same(one: &[Node], other: &[Node]) -> bool {
-    one.len() == other.len()
-        && one
-            .iter()
-            .zip(other)
-            .all(|(one, other)| order(one, other) == Ordering::Equal)
+    one.len() == other.len() && std::iter::zip(one, other).all(|(a, b)| order(a, b).is_eq())
 }
 
 /// Orders by address and generation. There is only one member at an address at a time.

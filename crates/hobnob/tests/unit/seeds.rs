@@ -19,7 +19,7 @@ fn addresses(count: usize) -> Vec<SocketAddr> {
 #[test]
 fn few_addresses_are_all_greeted_each_time() {
     let dice = Dice::new(1);
-    let mut turns = Turns::new();
+    let mut turns = Turns::default();
     let mut named = addresses(GREETED_AT_ONCE_MAX);
     named.extend(addresses(GREETED_AT_ONCE_MAX));
     for _ in 0..3 {
@@ -32,7 +32,7 @@ fn few_addresses_are_all_greeted_each_time() {
 #[test]
 fn of_many_addresses_all_have_their_turn_whatever_their_order() {
     let dice = Dice::new(2);
-    let mut turns = Turns::new();
+    let mut turns = Turns::default();
     let mut named = addresses(10 * GREETED_AT_ONCE_MAX);
     let mut greeted = BTreeSet::new();
     for round in 0..10 {
@@ -52,7 +52,7 @@ fn of_many_addresses_all_have_their_turn_whatever_their_order() {
 fn nodes_begin_at_different_addresses() {
     let first = |seed| {
         let named = addresses(10 * GREETED_AT_ONCE_MAX);
-        Turns::new().next(named, &Dice::new(seed)).next()
+        Turns::default().next(named, &Dice::new(seed)).next()
     };
     let firsts: BTreeSet<_> = (0..100).map(first).collect();
     assert!(firsts.len() > 50, "{}", firsts.len());

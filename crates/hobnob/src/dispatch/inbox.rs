@@ -82,6 +82,10 @@ impl Inbox {
         self.arrived.push_back(Arrived::Cancelled(key));
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.arrived.len()
+    }
+
     /// Takes the next message out, for [`Arrived::run`].
     #[inline]
     pub(crate) fn next(&mut self) -> Option<Arrived> {

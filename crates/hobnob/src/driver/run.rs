@@ -41,6 +41,10 @@ const PARTS: usize = 4;
 /// A batch gets no more than one round for this many bytes. For less, a round costs more than it gains.
 const PART_BYTES: usize = 8 << 10;
 
+/// One datagram may hold hundreds of messages. If a round has more than this many, the answers to the first half are
+/// sent before the others are handled.
+const PART_MESSAGES: usize = 32;
+
 /// How many full batches are read before other tasks run. The acks of a fan-out are one datagram each, and its caller
 /// can send more at once if it gets many of them together.
 const BATCHES_MAX: u32 = 4;
@@ -90,7 +94,7 @@ pub(super) struct Driver {
     pub(super) settling: Settling,
     /// Rounds so far in which timers were due, but the socket had to be read first.
     pub(super) rounds_overdue: u32,
-    /// Counts the rounds that had messages for handlers.
+    /// Counts the rounds.
     pub(super) round: u64,
     /// When the current round began.
     pub(super) now: Instant,
@@ -117,17 +121,27 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
         driver.now = inner.clock.now();
         driver.receive().await;
         woken += driver.take_in();
-        driver = match standby::dispatch(driver, &mesh, &running) {
-            Some(driver) => driver,
-            None => return,
+        driver.round += 1;
+        let count = driver.inbox.len().div_ceil(2).max(PART_MESSAGES);
+        let has_answers = loop {
+            driver = match standby::dispatch(driver, &mesh, &running, count) {
+                Some(driver) => driver,
+                None => return,
+            };
+            let has_answers = driver.inbox.submit(&inner);
+            if driver.inbox.len() == 0 {
+                break has_answers;
+            }
+            driver.send(sleep.as_mut());
         };
-        let has_answers = driver.inbox.submit(&inner);
         if driver.datagrams.is_empty() {
             // Callers that got their answer add their next message before everything is sent. A single caller sends by
             // itself: to yield to it would move this task to another thread, and a request would take twice as long
             // (measured).
             if std::mem::take(&mut woken) > 1 {
                 let_others_run().await;
+                // The next answers have often arrived meanwhile.
+                (driver.has_more, batches) = (true, 0);
             }
         } else if !has_answers {
             continue;
@@ -197,8 +211,8 @@ impl Driver {
         }
         let mut batch = self.socket.receive(&mut self.blocks);
         let is_alarm_due = self.now.as_nanos() >= self.inner.armed.load(Ordering::Acquire);
-        if is_alarm_due && matches!(batch, Ok(batch) if batch.received == 0) {
-            // Right after a pause the runtime does not know yet that the socket has datagrams.
+        if (is_alarm_due || self.has_more) && matches!(batch, Ok(batch) if batch.received == 0) {
+            // After a pause, or while its threads are busy, the runtime does not know yet that the socket has datagrams.
             batch = self.socket.receive_unannounced(&mut self.blocks);
         }
         self.has_more = match batch {

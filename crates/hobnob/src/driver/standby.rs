@@ -86,20 +86,21 @@ impl Standby {
     }
 }
 
-/// Runs the handlers of all messages that arrived, each until it waits for something. Returns `None` if they took so
+/// Runs the handlers of `count` messages, each until it waits for something. Returns `None` if they took so
 /// long that another task has taken the driver. That task runs the remaining handlers.
 pub(super) fn dispatch(
     mut driver: Box<Driver>,
     mesh: &Mesh,
     running: &Running,
+    count: usize,
 ) -> Option<Box<Driver>> {
     let Some(mut next) = driver.inbox.next() else {
         return Some(driver);
     };
     let inner = &mesh.inner;
     let began = driver.now;
-    driver.round += 1;
     let mut number = driver.inbox.taken;
+    let end = number + count as u64;
     *inner.standby.driver.lock() = Some(driver);
     watch::wake();
     let mut laps = Laps::begin(mesh);
@@ -119,7 +120,7 @@ pub(super) fn dispatch(
             return None;
         };
         driver.inbox.file(outcome);
-        match driver.inbox.next() {
+        match (number + 1 < end).then(|| driver.inbox.next()).flatten() {
             Some(message) => next = message,
             None => return standby.take(),
         }

@@ -103,7 +103,7 @@ impl Stopwatch {
     #[inline]
     pub(super) fn add(&self, took: Duration) {
         let nanos = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
-        let index = BOUNDS.partition_point(|micros| micros * 1_000 < nanos);
+        let index = BOUNDS.iter().take_while(|it| *it * 1_000 < nanos).count();
         let (count, total) = &self.buckets[index];
         count.fetch_add(1, Ordering::Relaxed);
         total.fetch_add(nanos, Ordering::Relaxed);

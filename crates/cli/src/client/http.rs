@@ -95,11 +95,7 @@ impl Admin {
         let place = address.strip_prefix("http://").unwrap_or(address);
         let place = place.trim_end_matches('/');
         let (authority, prefix) = place.split_at(place.find('/').unwrap_or(place.len()));
-        let is_address = match authority.rsplit_once(':') {
-            Some((host, port)) => !host.is_empty() && port.parse::<u16>().is_ok(),
-            None => false,
-        };
-        if !is_address {
+        if crate::config::host_and_port(authority).is_err() {
             return Err(Failure::usage(format!(
                 "--admin (or HOBNOB_ADMIN): {address:?} is not a HOST:PORT such as 127.0.0.1:7947"
             )));

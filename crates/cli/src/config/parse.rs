@@ -50,7 +50,7 @@ pub(super) fn bytes(text: &str) -> Result<usize, String> {
         .map_err(|_| format!("{text:?} is not a number of bytes such as 1400"))
 }
 
-pub(super) fn host_and_port(text: &str) -> Result<String, String> {
+pub(crate) fn host_and_port(text: &str) -> Result<String, String> {
     let port = text.rsplit_once(':').filter(|(host, _)| !host.is_empty());
     match port.map(|(_, port)| port.parse::<u16>()) {
         Some(Ok(_)) => Ok(text.to_owned()),

@@ -1,6 +1,6 @@
 //! Data that the whole cluster shares: a map and counters. Every node has a copy.
 
-use std::sync::Arc;
+use std::{sync::Arc, sync::atomic::Ordering};
 
 use hobnob_endpoint::{Handover, shared, wire::Instant};
 use thiserror::Error;
@@ -253,14 +253,13 @@ impl SharedData {
         change: impl FnOnce(&mut shared::SharedData, Instant) -> T,
     ) -> Result<T, ShareError> {
         let inner = &self.mesh.inner;
-        if inner.is_closed() {
-            return Err(ShareError::Closed);
-        }
-        let result = inner.change(|core, now| {
+        inner.change(|core, now| {
+            if inner.is_closed() || inner.shutdown.is_read_only.load(Ordering::Relaxed) {
+                return Err(ShareError::Closed);
+            }
             inner.read_wall_clock(core, now);
-            core.endpoint.change_shared(now, change)
-        });
-        Ok(result)
+            Ok(core.endpoint.change_shared(now, change))
+        })
     }
 }
 
@@ -340,7 +339,7 @@ pub enum ShareError {
     /// The key or value is too long, there are too many entries, or this node's clock is wrong.
     #[error(transparent)]
     Refused(#[from] WriteError),
-    /// The mesh is shut down.
+    /// The mesh is shut down, or has begun the last handover of its shared data.
     #[error("the mesh is shut down")]
     Closed,
 }
@@ -370,7 +369,7 @@ pub enum CountError {
     /// There are too many counters, or this node's clock is wrong.
     #[error(transparent)]
     Refused(#[from] AddError),
-    /// The mesh is shut down.
+    /// The mesh is shut down, or has begun the last handover of its shared data.
     #[error("the mesh is shut down")]
     Closed,
 }
@@ -433,11 +432,16 @@ pub(crate) async fn hand_on(inner: &Inner, until: tokio::time::Instant) -> usize
             return 0;
         }
         if handover == Handover::NobodyStays || tokio::time::Instant::now() >= until {
-            let stats = inner.core().endpoint.shared().stats();
-            return stats.entries + stats.counters;
+            return shared_items(inner);
         }
         tokio::time::sleep(FLUSH_PAUSE).await;
     }
+}
+
+/// Returns how many keys and counters this node has. Removed keys count, because their removal can be lost too.
+pub(crate) fn shared_items(inner: &Inner) -> usize {
+    let stats = inner.core().endpoint.shared().stats();
+    stats.entries + stats.removed + stats.counters
 }
 
 crate::error::debug_is_display!(ShareError, CompareError, CountError);

@@ -4,8 +4,8 @@
 //!    handlers go on. The other nodes get at least 150 ms to see that.
 //! 2. Wait for the permits and for running handlers, at most for the shutdown timeout. Meanwhile a node that stays
 //!    copies the shared data that only this node has.
-//! 3. Hand on the shared data that was written meanwhile. That may take the rest of the shutdown timeout, within 1 to 30
-//!    seconds. Then wait up to a second for reliable messages that are under way.
+//! 3. Refuse further writes of shared data, and hand on what was written meanwhile. A handover may take the rest of the
+//!    shutdown timeout, within 1 to 30 seconds. Then wait up to a second for reliable messages that are under way.
 //! 4. End the calls that are still open with `Closed`. Then say goodbye until every live peer has confirmed it, for a
 //!    limited time.
 //! 5. Close: handlers are dropped, the port is free.
@@ -26,7 +26,7 @@ use tokio::{
 use crate::{
     driver::{Inner, after},
     mesh::Mesh,
-    sharing::hand_on,
+    sharing::{hand_on, shared_items},
 };
 
 /// The shortest time between going Offline and the goodbye, so that the other nodes see the state Offline before the
@@ -58,8 +58,8 @@ const LEAVE_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 pub struct ShutdownReport {
     /// Permits that were still in use when the shutdown timeout had passed.
     pub permits_outstanding: usize,
-    /// Messages whose handlers were still running at that time. Those of requests are dropped. Those of other messages
-    /// go on for as long as the runtime does.
+    /// Messages whose handlers were still running at that time, or when the node ended. Those of requests are dropped.
+    /// Those of other messages go on for as long as the runtime does.
     pub handlers_cut_off: usize,
     /// Whether every reliable message and every answer was acknowledged.
     pub flushed: bool,
@@ -77,6 +77,8 @@ impl Mesh {
     /// shutdown timeout, until all permits are dropped, handlers have ended, and another node has copied the [shared
     /// data](Self::shared). Then it says goodbye. A handler that awaits the shutdown would delay it until the timeout:
     /// let the handler spawn a task instead. Calling this again waits for the same shutdown.
+    ///
+    /// Once permits and handlers have ended, writes of shared data fail with `Closed`, because they would be lost.
     ///
     /// A program that ends by itself calls this before it returns from `main`. Otherwise the other nodes count it as
     /// failed.
@@ -197,6 +199,7 @@ impl ShutdownReport {
         Self {
             permits_outstanding: inner.admission.permits(),
             handlers_cut_off: handlers_at_work(inner),
+            shared_left_behind: shared_items(inner),
             ..Self::default()
         }
     }
@@ -216,9 +219,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
         if !inner.core().endpoint.members().is_alone() {
             tokio::time::sleep_until(notice).await;
         }
-        while handlers_at_work(inner) > 0 && Instant::now() < until {
-            sleep(FLUSH_PAUSE).await;
-        }
+        wait_for_handlers(inner, until).await;
     };
     let hand_on_meanwhile = async {
         hand_on(inner, until).await;
@@ -231,17 +232,27 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     }
     let permits_outstanding = inner.admission.permits();
     let handlers_cut_off = handlers_at_work(inner);
-    let ended = Instant::now();
-    let until = until.clamp(ended + FLUSH_TIMEOUT, ended + HANDOVER_TIMEOUT);
-    // A handover that is still under way covers only the data from before it began. So another one follows for what the
-    // last handlers wrote. It ends at once if they wrote nothing.
-    let shared_left_behind = match hand_on(inner, until).await {
-        0 => hand_on(inner, until).await,
-        left_behind => left_behind,
+    let handover = || {
+        let now = Instant::now();
+        hand_on(
+            inner,
+            until.clamp(now + FLUSH_TIMEOUT, now + HANDOVER_TIMEOUT),
+        )
     };
+    let mut shared_left_behind = handover().await;
+    // Messages still arrive during each handover.
+    wait_for_handlers(inner, until).await;
+    // A handover covers only the data from before it began. So a last one follows, after the last write. It ends at
+    // once if nothing was written.
+    inner.shutdown.is_read_only.store(true, Ordering::Relaxed);
+    if shared_left_behind == 0 {
+        shared_left_behind = handover().await;
+    }
+    wait_for_handlers(inner, until).await;
     let flushed = flush(inner).await;
     inner.end_calls();
     let (confirmed, peers) = say_goodbye(inner).await;
+    let handlers_cut_off = handlers_cut_off.max(handlers_at_work(inner));
     inner.close();
     inner.released.wait().await;
     ShutdownReport {
@@ -258,6 +269,12 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
 fn handlers_at_work(inner: &Inner) -> usize {
     let incoming = inner.core().endpoint.messages().stats().incoming;
     incoming + inner.handlers.places_taken()
+}
+
+async fn wait_for_handlers(inner: &Inner, until: Instant) {
+    while handlers_at_work(inner) > 0 && Instant::now() < until {
+        sleep(FLUSH_PAUSE).await;
+    }
 }
 
 async fn flush(inner: &Inner) -> bool {
@@ -300,5 +317,7 @@ impl Inner {
 #[derive(Debug, Default)]
 pub(crate) struct Shutdown {
     is_begun: AtomicBool,
+    /// Set before the last handover locks the core. Writers of shared data read it with the core locked.
+    pub(crate) is_read_only: AtomicBool,
     report: SetOnce<ShutdownReport>,
 }

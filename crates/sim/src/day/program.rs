@@ -1,9 +1,12 @@
 //! Days of whole programs, with the driver and handlers of a real server. Handlers take any time, some fail, servers
-//! leave while handlers run, and one node's seeds are silent for a while.
+//! leave while handlers run and tasks write shared data, and one node's seeds are silent for a while.
 
 use std::{
     net::Ipv4Addr,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicI64, Ordering},
+    },
     time::Duration,
 };
 
@@ -37,6 +40,10 @@ const ALONE_ALLOWED: Duration = Duration::from_secs(4);
 
 /// How soon a node must find its seeds once they answer.
 const FOUND_WITHIN: Duration = Duration::from_secs(10);
+
+/// The shared counter that leaving servers add to, and how soon the gate must have its sum.
+const COUNTER: &str = "ticks";
+const COPIED_WITHIN: Duration = Duration::from_secs(60);
 
 /// The results of the handlers of one process.
 #[derive(Clone, Default)]
@@ -124,9 +131,12 @@ pub(super) fn run(seed: u64, sink: Option<Sink>) -> Report {
     let mut pauses = dice.split();
     let calls = cluster.spawn(gate, async move |mesh: Mesh| call(&mesh, &mut pauses).await);
     let (leaving, staying) = servers.split_at(dice.random_range(1..servers.len()));
+    let added = Arc::new(AtomicI64::new(0));
     for (server, log) in leaving {
         cluster.run_for(dice.up_to(WORK_LASTS / 2));
         let until = cluster.run(*server, |_| async { Instant::now() }) + timeout - SLACK;
+        let added = added.clone();
+        let _writing = cluster.spawn(*server, |mesh| keep_adding(mesh, added));
         cluster.shutdown(*server);
         expect_none(
             &mut report,
@@ -138,6 +148,11 @@ pub(super) fn run(seed: u64, sink: Option<Sink>) -> Report {
     let is_over = cluster.wait(calls).is_some();
     assert!(is_over, "the gate stays up");
     cluster.run_for(TAKES_MAX);
+    let has_all = |cluster: &Cluster| {
+        cluster.mesh(gate).shared().counter(COUNTER).value() == added.load(Ordering::Relaxed)
+    };
+    let is_lost = !cluster.run_until(COPIED_WITHIN, has_all);
+    expect_none(&mut report, seed, "last writes lost", is_lost.into());
     for (server, log) in staying {
         let counted = cluster.mesh(*server).stats().get("handler_errors_total");
         let counted = usize::try_from(counted.unwrap_or(0)).unwrap_or(0);
@@ -155,6 +170,14 @@ pub(super) fn run(seed: u64, sink: Option<Sink>) -> Report {
     report.time = cluster.now();
     report.datagrams = cluster.counters().fate(Fate::Sent);
     report
+}
+
+/// Adds to the shared counter until the node refuses that, and notes how often it has worked.
+async fn keep_adding(mesh: Mesh, added: Arc<AtomicI64>) {
+    while mesh.shared().counter(COUNTER).add(1).is_ok() {
+        added.fetch_add(1, Ordering::Relaxed);
+        sleep(Duration::from_millis(3)).await;
+    }
 }
 
 /// Calls any server that is online, again and again.

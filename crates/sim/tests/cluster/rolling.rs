@@ -167,11 +167,7 @@ fn left_of_much(seed: u64, is_ready: impl Fn(&Mesh) -> bool) -> usize {
     };
     nodes.iter().for_each(|node| cluster.set_host(*node, host));
     cluster.run_for(secs(8));
-    let shared = cluster.mesh(nodes[0]).shared();
-    for key in 0..200 {
-        let written = shared.set(&format!("key {key}"), vec![7_u8; 30_000]);
-        written.expect("there is room");
-    }
+    write(&cluster.mesh(nodes[0]), 0..200);
     for node in nodes {
         cluster.shutdown(node);
         cluster.restart_elsewhere(node);
@@ -197,31 +193,36 @@ fn it_survives_one_that_does_not_wait_for_copies() {
     }
 }
 
+/// Two nodes. The first one needs more than a second to send a hundred entries of [`write`].
+fn pair_on_a_slow_line(seed: u64) -> (Cluster, [NodeId; 2]) {
+    let mut cluster = Cluster::new(seed);
+    let nodes = [(); 2].map(|()| cluster.node("server", |_| async {}));
+    let line = Link {
+        bits_per_second: 20_000_000,
+        queue_bytes: 1 << 18,
+    };
+    let host = Host {
+        egress: Some(line),
+        ..Host::default()
+    };
+    cluster.set_host(nodes[0], host);
+    cluster.run_for(secs(8));
+    (cluster, nodes)
+}
+
+/// Writes entries of 30 kB.
+fn write(mesh: &Mesh, keys: std::ops::Range<u32>) {
+    for key in keys {
+        let written = mesh.shared().set(&format!("key {key}"), vec![7_u8; 30_000]);
+        written.expect("there is room");
+    }
+}
+
 /// The last handler ends while the node that stays is still copying what there was before.
 #[test]
 fn what_is_written_during_the_handover_is_handed_on_too() {
-    fn write(mesh: &Mesh, keys: std::ops::Range<u32>) {
-        for key in keys {
-            let written = mesh.shared().set(&key.to_string(), vec![7_u8; 30_000]);
-            written.expect("there is room");
-        }
-    }
-
     for seed in 0..8 {
-        let mut cluster = Cluster::new(seed);
-        let [leaves, stays] = [(); 2].map(|()| cluster.node("server", |_| async {}));
-        let egress = Some(Link {
-            bits_per_second: 20_000_000,
-            queue_bytes: 1 << 18,
-        });
-        cluster.set_host(
-            leaves,
-            Host {
-                egress,
-                ..Host::default()
-            },
-        );
-        cluster.run_for(secs(8));
+        let (mut cluster, [leaves, stays]) = pair_on_a_slow_line(seed);
         cluster.run(leaves, move |mesh| async move {
             write(&mesh, 0..100);
             let handler = move |cx: Context, (): ()| async move {
@@ -236,4 +237,54 @@ fn what_is_written_during_the_handover_is_handed_on_too() {
         let entries = cluster.mesh(stays).shared().entries();
         assert_eq!(entries.len(), 200, "seed {seed}");
     }
+}
+
+#[test]
+fn a_write_of_a_leaving_node_is_either_refused_or_kept() {
+    for seed in 0..8 {
+        let mut cluster = Cluster::new(seed);
+        let [leaves, stays] = [(); 2].map(|()| cluster.node("server", |_| async {}));
+        cluster.run_for(secs(8));
+        let added = Arc::new(Mutex::new(0));
+        let count = added.clone();
+        let _writer = cluster.spawn(leaves, |mesh| async move {
+            while mesh.shared().counter("ticks").add(1).is_ok() {
+                *count.lock().unwrap() += 1;
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        });
+        cluster.run_for(secs(1));
+        assert_eq!(cluster.shutdown(leaves).shared_left_behind, 0);
+        let kept = cluster.mesh(stays).shared().counter("ticks").value();
+        assert_eq!(kept, *added.lock().unwrap(), "seed {seed}");
+    }
+}
+
+/// The request arrives when the leaving node waits for nothing but the copy of its data.
+#[test]
+fn a_handler_that_begins_during_the_handover_gets_its_time() {
+    const LONGEST_JOB: &str = "6";
+    let (mut cluster, [leaves, stays]) = pair_on_a_slow_line(1);
+    let served = cluster.run(leaves, serve);
+    served.expect("the command is free");
+    write(&cluster.mesh(leaves), 0..100);
+    let address = cluster.address(leaves);
+    let asked = cluster.spawn(stays, move |mesh| async move {
+        tokio::time::sleep(Duration::from_millis(800)).await;
+        mesh.request(WORK, address, LONGEST_JOB).await.map(drop)
+    });
+    assert_eq!(cluster.shutdown(leaves).handlers_cut_off, 0);
+    assert_eq!(cluster.wait(asked).expect("it is up"), Ok(()));
+    assert!(cluster.mesh(stays).shared().get(LONGEST_JOB).is_some());
+}
+
+#[test]
+fn a_removal_that_no_node_has_copied_is_reported() {
+    let (mut cluster, [leaves, stays]) = pair_on_a_slow_line(1);
+    write(&cluster.mesh(leaves), 0..1);
+    cluster.run_for(secs(1));
+    cluster.cut(&[leaves], &[stays]);
+    let removed = cluster.mesh(leaves).shared().remove("key 0");
+    removed.expect("the node runs");
+    assert_eq!(cluster.shutdown(leaves).shared_left_behind, 1);
 }

@@ -195,7 +195,6 @@ impl SharedData {
         written.map_err(|error| match error {
             shared::CompareError::Changed { current } => CompareError::Changed { current },
             shared::CompareError::Write(error) => CompareError::Share(error.into()),
-            other => CompareError::Other(other),
         })
     }
 
@@ -357,9 +356,6 @@ pub enum CompareError {
     /// The entry could not be written.
     #[error(transparent)]
     Share(#[from] ShareError),
-    /// Another reason.
-    #[error(transparent)]
-    Other(shared::CompareError),
 }
 
 /// A counter was not changed.

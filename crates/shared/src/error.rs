@@ -55,7 +55,6 @@ pub enum WriteError {
 
 /// A key was not compared and set. Nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum CompareError {
     /// Another node has written since the version was read. Happens in normal operation: read again.
     #[error("the entry has another version")]

@@ -1,5 +1,6 @@
 //! The minimum supported Rust version: stated once, and kept.
 
+use std::path::Path;
 use std::process::Command;
 
 use serde::Deserialize;
@@ -12,7 +13,7 @@ use crate::tree::Tree;
 
 /// Checks that every lint configuration names the workspace's version and that
 /// no dependency needs a newer one; compiles with that very version where it
-/// is installed.
+/// is installed, or where micromamba can fetch it.
 ///
 /// # Errors
 ///
@@ -94,23 +95,45 @@ fn version(text: &str) -> Vec<u32> {
 }
 
 fn compile(shell: &mut Shell, stated: &str) -> Result<(), String> {
-    // Asking must not install: newer versions of rustup do, unless told otherwise.
-    let mut ask = Command::new("rustup");
-    ask.args(["run", stated, "rustc", "--version"]);
-    let installed = process::succeeds(ask.env("RUSTUP_AUTO_INSTALL", "0"));
-    if !installed {
+    let target = Metadata::load(&shell.root)?.target_directory.join("msrv");
+    let Some(mut cargo) = of_rustup(stated).or_else(|| of_conda_forge(stated, &target)) else {
         shell.note(format!(
             "not compiled with Rust {stated} itself; `rustup toolchain install {stated} --profile \
              minimal` enables it"
         ));
         return Ok(());
+    };
+    cargo.current_dir(&shell.root);
+    cargo.env_remove("RUSTUP_TOOLCHAIN").env_remove("CARGO");
+    cargo.args(["check", "--workspace", "--locked"]);
+    shell.run(cargo.arg("--target-dir").arg(target))
+}
+
+/// Returns cargo of this version, if rustup has it.
+fn of_rustup(version: &str) -> Option<Command> {
+    let cargo = || {
+        let mut cargo = Command::new("rustup");
+        cargo.args(["run", version, "cargo"]).env_remove("RUSTC");
+        // Asking must not install: newer versions of rustup do, unless told otherwise.
+        cargo.env("RUSTUP_AUTO_INSTALL", "0");
+        cargo
+    };
+    process::succeeds(cargo().arg("--version")).then(cargo)
+}
+
+/// Returns cargo of this version, if micromamba can install it under `target`.
+fn of_conda_forge(version: &str, target: &Path) -> Option<Command> {
+    let prefix = target.join(version);
+    let rustc = prefix.join("bin/rustc");
+    if !rustc.exists() {
+        let library = format!("rust-std-{}-unknown-linux-gnu", std::env::consts::ARCH);
+        let mut create = Command::new("micromamba");
+        // The other dependencies are a C compiler and its libraries, which the machine has.
+        create.args(["create", "--yes", "--no-deps", "--channel=conda-forge"]);
+        create.args([format!("rust={version}"), format!("{library}={version}")]);
+        process::succeeds(create.arg("--prefix").arg(&prefix)).then_some(())?;
     }
-    let target = Metadata::load(&shell.root)?.target_directory.join("msrv");
-    let mut check = Command::new("rustup");
-    check
-        .current_dir(&shell.root)
-        .env_remove("RUSTUP_TOOLCHAIN");
-    check.env_remove("RUSTC").env_remove("CARGO");
-    check.args(["run", stated, "cargo", "check", "--workspace", "--locked"]);
-    shell.run(check.arg("--target-dir").arg(target))
+    let mut cargo = Command::new(prefix.join("bin/cargo"));
+    cargo.env("RUSTC", &rustc);
+    process::succeeds(Command::new(rustc).arg("--version")).then_some(cargo)
 }

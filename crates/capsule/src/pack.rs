@@ -26,7 +26,7 @@ fn finish(write: impl FnOnce(&mut Vec<u8>) -> Result) -> Result<Vec<u8>> {
     write(&mut packed)?;
     let len = packed.len();
     if len > MAX_PACKED_LEN {
-        let reason = format_args!("takes {len} bytes when packed, more than {MAX_PACKED_LEN}");
+        let reason = alloc::format!("takes {len} bytes when packed, more than {MAX_PACKED_LEN}");
         return Err(ConvertError::new(reason));
     }
     packed.shrink_to_fit();

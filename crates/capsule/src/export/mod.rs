@@ -75,7 +75,7 @@ impl<'de> Exporter<'de> {
             Source::Capsule(_) => Kind::Capsule,
             Source::Value(value) => value.kind(),
         };
-        let reason = format_args!("is of type {kind}, not {wanted}");
+        let reason = alloc::format!("is of type {kind}, not {wanted}");
         Err(ConvertError::new(reason))
     }
 }

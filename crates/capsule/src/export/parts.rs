@@ -26,7 +26,7 @@ impl Items<'_> {
             0 => Ok(()),
             left => {
                 let wanted = len - left;
-                let reason = format_args!("the list has {len} items, not {wanted}");
+                let reason = alloc::format!("the list has {len} items, not {wanted}");
                 Err(ConvertError::custom(reason))
             }
         }

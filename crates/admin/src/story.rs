@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Value, json};
 
-use crate::api::{EventKind, EventLine, Member, Successor, unix_time};
+use crate::api::{EventKind, EventLine, Member, unix_time};
 
 /// How long events are remembered.
 const EVENTS_LAST: Duration = Duration::from_secs(3_600);
@@ -15,42 +15,6 @@ const EVENTS_LAST: Duration = Duration::from_secs(3_600);
 /// The largest number of events that are remembered, some 400 KiB. A restart of 500 nodes fits. The oldest events are
 /// dropped first.
 const EVENTS_MAX: usize = 2_000;
-
-/// An event in the form that the page reads. Times are in milliseconds since 1970.
-#[derive(Serialize)]
-struct Told<'a> {
-    event: EventKind,
-    at: u64,
-    #[serde(flatten)]
-    node: Option<Brief<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    from: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    to: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    by: Option<Successor>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    other: Option<SocketAddr>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    kind: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reason: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    missed: Option<u64>,
-    /// The node after the event, if it is still listed. Left out in remembered events.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    member: Option<&'a Member>,
-}
-
-#[derive(Serialize)]
-struct Brief<'a> {
-    address: SocketAddr,
-    #[serde(rename = "type")]
-    node_type: &'a str,
-    name: Option<&'a str>,
-    version: Option<&'a str>,
-    state: &'a str,
-}
 
 /// The remembered events and states.
 #[derive(Debug, Default)]
@@ -90,8 +54,10 @@ impl Story {
             let event = to_raw_value(&told).unwrap_or_default();
             self.events.push_back((now, event));
         }
-        told.member = after.as_ref();
-        serde_json::to_string(&told).unwrap_or_default()
+        if let Some(member) = after {
+            told["member"] = json!(member);
+        }
+        told.to_string()
     }
 
     /// Returns the events of the last hour, the latest at the end.
@@ -120,27 +86,22 @@ impl Story {
     }
 }
 
-fn told(line: &EventLine, at: u64) -> Told<'_> {
-    let member = line.member.as_ref();
-    Told {
-        event: line.event,
-        at,
-        node: member.map(|member| Brief {
-            address: member.address,
-            node_type: &member.node_type,
-            name: member.name.as_deref(),
-            version: member.version.as_deref(),
-            state: &member.state,
-        }),
-        from: line.from.as_deref(),
-        to: line.to.as_deref(),
-        by: line.by,
-        other: line.other,
-        kind: line.kind.as_deref(),
-        reason: line.reason.as_deref(),
-        missed: line.missed,
-        member: None,
+/// Returns an event in the form that the page reads: with its time in milliseconds since 1970, and only those fields of
+/// its node that the timeline shows.
+fn told(line: &EventLine, at: u64) -> Value {
+    let mut line = line.clone();
+    line.keys.clear();
+    let member = line.member.take();
+    let mut told = json!(line);
+    told["at"] = json!(at);
+    if let Some(member) = member {
+        told["address"] = json!(member.address);
+        told["type"] = json!(member.node_type);
+        told["name"] = json!(member.name);
+        told["version"] = json!(member.version);
+        told["state"] = json!(member.state);
     }
+    told
 }
 
 pub(crate) fn millis(time: Duration) -> u64 {

@@ -110,6 +110,12 @@ describe('five real nodes', () => {
   test('a node of another application is turned away, and the title says so', async () => {
     await start('stranger', { seed: gate, flags: ['--app=other'] });
     await says(/ but one is turned away\.$/);
-    await finds('turned awayIt is of another application. Give both the same application');
+    await finds(/turned away \d+ s agoIt is of another application. Give both the same application/);
+  });
+
+  test('so it does if another member turns the node away', async () => {
+    await start('far-stranger', { seed: rooms[0], flags: ['--app=other'] });
+    await says(/ but two are turned away\.$/);
+    await finds(`${HOSTILE} says: it is of another application.`);
   });
 });

@@ -1,6 +1,6 @@
 // What is said of bad links. Pure, like the verdict.
 
-import { label, many, millis, percent } from './ui.js';
+import { clock, label, many, millis, percent } from './ui.js';
 
 /** From here on a link counts as losing, or as slow beside what it was. */
 const LOSING = 0.01;
@@ -18,12 +18,20 @@ export const isSlow = (link) => link.rtt >= SLOW_MILLIS && link.rtt >= SLOW_TIME
 
 export const isBad = (link) => isLosing(link) || link.slowFor >= SLOW_FOR;
 
-/** Notes on each link for how many seconds it has been slow. */
-export function lasting(links, before) {
+/** Notes on each link for how many seconds it has been slow, and when this page first saw it bad. */
+export function lasting(links, before, at) {
   const key = ({ a, b }) => `${a} ${b}`;
-  const known = new Map(before.map((link) => [key(link), link.slowFor]));
-  for (const link of links) link.slowFor = isSlow(link) ? (known.get(key(link)) ?? 0) + 1 : 0;
+  const known = new Map(before.map((link) => [key(link), link]));
+  for (const link of links) {
+    const { slowFor = 0, noticed = at } = known.get(key(link)) ?? {};
+    link.slowFor = isSlow(link) ? slowFor + 1 : 0;
+    if (isBad(link)) link.noticed = noticed;
+  }
 }
+
+/** Links are measured only while a page is open, so the trouble may be older than this says. */
+const dated = (finding, links) => (
+  { ...finding, why: `${finding.why} Noticed at ${clock(Math.min(...links.map((link) => link.noticed)))}.` });
 
 /** A finding for each node that has many bad links, and one for each other bad link. */
 export function troubles(store, links) {
@@ -34,10 +42,11 @@ export function troubles(store, links) {
     const [node, { length }] = ends.reduce((worst, end) => (end[1].length > worst[1].length ? end : worst), ['', []]);
     if (length < OWN) break;
     const isOwn = ({ a, b }) => a === node || b === node;
-    findings.push(ofNode(store.members.get(node) ?? { address: node }, rest.filter(isOwn)));
+    const own = rest.filter(isOwn);
+    findings.push(dated(ofNode(store.members.get(node) ?? { address: node }, own), own));
     rest = rest.filter((link) => !isOwn(link));
   }
-  return [...findings, ...rest.map((link) => ofLink(store, link))];
+  return [...findings, ...rest.map((link) => dated(ofLink(store, link), [link]))];
 }
 
 function ofNode(node, links) {

@@ -1,6 +1,6 @@
 //! The data for the page. Events are always remembered. Other nodes are only asked while a page is open.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,14 +12,14 @@ use tokio::sync::{Notify, broadcast, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
-use crate::api::{EventKind, EventLine, Member, unix_time};
+use crate::api::{EventKind, EventLine, IncompatibleBody, Member, unix_time};
 use crate::commands::REPORT;
 use crate::error::AdminError;
 use crate::events::{about, lagged, line};
 use crate::report::{Earlier, Question};
 use crate::seconds::Seconds;
 use crate::story::{Story, millis};
-use crate::view::View;
+use crate::view::{REFUSED_MAX, View};
 
 /// How long another node may take to answer. It may first have to count for a second.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -57,6 +57,8 @@ pub(crate) struct Memory {
     pub(crate) seconds: Seconds,
     pub(crate) story: Story,
     pub(crate) earlier: Earlier,
+    /// The last nodes that this one refused, and when. The latest comes first.
+    pub(crate) refused: VecDeque<(Instant, IncompatibleBody)>,
     /// When a page last needed the data of this node, on this node or on another one.
     pub(crate) asked: Option<Instant>,
     /// The state of all nodes, while a page is open.
@@ -80,6 +82,7 @@ impl Hub {
                 seconds: Seconds::new(mesh),
                 story,
                 earlier: Earlier::default(),
+                refused: VecDeque::new(),
                 asked: None,
                 view: None,
                 me,
@@ -147,6 +150,11 @@ impl Hub {
             | Event::Failed(node) => Some(node.clone()),
             _ => None,
         };
+        if let Event::Incompatible { address, reason } = event {
+            let refused = &mut self.memory().refused;
+            refused.push_front((Instant::now(), (*address, reason.clone()).into()));
+            refused.truncate(REFUSED_MAX);
+        }
         if let Event::NodeUp(_) = event {
             let is_listed = |address| self.mesh.node(address).is_some();
             self.memory().story.forget_unless(is_listed);

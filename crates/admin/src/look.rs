@@ -15,7 +15,7 @@ use crate::hub::{Hub, News};
 use crate::report::{Question, in_millis};
 use crate::seconds::{SECONDS_MAX, Second, by_second};
 use crate::story::millis;
-use crate::view::{Agreement, Numbers, Reports, Tick, failing, links, slow};
+use crate::view::{Agreement, Numbers, Reports, Tick, failing, links, refused, slow};
 
 /// How many nodes are asked at once.
 const ASKED_AT_ONCE: usize = 32;
@@ -67,6 +67,7 @@ impl Hub {
             numbers: Some(numbers.clone()),
             nodes: self.vitals(&reports, &others),
             links: links(&reports),
+            refused: refused(&reports),
             slow: slow(&reports, &failing),
             failing,
             views: Agreement {

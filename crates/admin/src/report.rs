@@ -11,7 +11,7 @@ use hobnob::CommandStats;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use crate::api::unix_time;
+use crate::api::{IncompatibleBody, unix_time};
 use crate::commands::REPORT;
 use crate::hub::{Hub, REST};
 use crate::seconds::{Handlers, Second, by_second, grown};
@@ -72,6 +72,9 @@ pub(crate) struct Report {
     /// Those of `failed` that it counts as present.
     pub(crate) present: BTreeSet<SocketAddr>,
     pub(crate) links: Vec<LinkBody>,
+    /// The last nodes that it refused, and how many milliseconds ago.
+    #[serde(default)]
+    pub(crate) refused: Vec<(u64, IncompatibleBody)>,
 }
 
 /// The path to another node. Times are in milliseconds.
@@ -154,6 +157,7 @@ impl Hub {
             self.woken.notify_one();
         }
         let since = memory.story.since(self.mesh.address());
+        let refused = memory.refused.iter().cloned();
         Report {
             state_lasts: millis(unix_time()).saturating_sub(since.unwrap_or_default()),
             second: memory.seconds.past.back().cloned(),
@@ -161,6 +165,7 @@ impl Hub {
             gone,
             present,
             links,
+            refused: refused.map(|(at, it)| (millis(at.elapsed()), it)).collect(),
         }
     }
 

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use serde::Serialize;
 
+use crate::api::IncompatibleBody;
 use crate::report::Report;
 use crate::seconds::{Failure, Handlers, Second, Waited};
 
@@ -15,6 +16,11 @@ pub(crate) const LINKS_MAX: usize = 32;
 /// For how many nodes the failures of their requests are shown, and how many nodes are shown as their reason. If many
 /// nodes fail, the cause is mostly the same.
 const FAILING_MAX: usize = 3;
+
+/// How many refused nodes are reported and shown, and the largest size of the reason for one in bytes. The oldest are
+/// left out: if there are many, the cause is mostly the same.
+pub(crate) const REFUSED_MAX: usize = 8;
+const REASON_BYTES_MAX: usize = 1_024;
 
 /// The largest size of an error's name in bytes.
 const KIND_BYTES_MAX: usize = 32;
@@ -48,7 +54,12 @@ pub(crate) struct Tick {
     /// The nodes whose slow handlers are the reason.
     pub(crate) slow: Vec<Slow>,
     pub(crate) health: u64,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) refused: Vec<Refused>,
 }
+
+/// Which member refused a node, how many milliseconds ago, and why.
+pub(crate) type Refused = (SocketAddr, u64, IncompatibleBody);
 
 /// The most frequent failure of a node's requests.
 #[derive(Clone, Debug, Serialize)]
@@ -203,6 +214,20 @@ pub(crate) fn slow(reports: &Reports, failing: &[Failing]) -> Vec<Slow> {
     slow.retain(|it| it.handlers.takes >= longest / 2);
     slow.truncate(FAILING_MAX);
     slow
+}
+
+/// Returns the nodes that were refused last, each once. Mostly only its seeds hear of such a node.
+pub(crate) fn refused(reports: &Reports) -> Vec<Refused> {
+    let mut all = Vec::new();
+    for (by, report) in reports {
+        let refused = report.refused.iter().take(REFUSED_MAX);
+        all.extend(refused.map(|(ago, it)| (*by, *ago, it.clone())));
+    }
+    all.retain(|(.., it)| it.kind.len() + it.reason.len() <= REASON_BYTES_MAX);
+    all.sort_by_key(|(_, ago, _)| *ago);
+    let mut seen = BTreeSet::new();
+    all.retain(|(.., it)| seen.len() < REFUSED_MAX && seen.insert(it.address));
+    all
 }
 
 /// Returns each link once, as its worse end reports it.

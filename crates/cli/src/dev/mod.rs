@@ -261,7 +261,9 @@ async fn leave(nodes: &mut [NodeProcess], stage: &mut Stage) -> Result<(), Failu
         }
         let node = &mut nodes[index];
         let name = &node.contact.name;
-        stage.board.note(format!("{name} is asked to leave"));
+        if !stage.board.is_gone(index) {
+            stage.board.note(format!("{name} is asked to leave"));
+        }
         node.ask_to_leave();
         let Some(ended) = stage.during(node.ended(LEAVE_PATIENCE)).await? else {
             return Err(stopped_again(nodes));

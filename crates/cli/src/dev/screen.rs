@@ -58,8 +58,9 @@ impl Screen {
         let mut out = io::stdout().lock();
         for (y, line) in (0..size.1).zip(&lines) {
             if size != self.size || self.shown.get(usize::from(y)) != Some(line) {
+                // What does not fit is written over the last column. The space leaves no stray character there.
                 let clear = Clear(ClearType::CurrentLine);
-                queue!(out, MoveTo(0, y), clear, Print(line))?;
+                queue!(out, MoveTo(0, y), clear, Print(line), Print(' '))?;
             }
         }
         (self.size, self.shown) = (size, lines);

@@ -46,6 +46,21 @@ pub(super) fn run_all(
     })
 }
 
+/// Does the same as [`run_all`] for a message whose turn has come: a handler may be called before this returns.
+pub(super) fn begin_all(
+    chain: Chain,
+    context: Context,
+    payload: Bytes,
+) -> impl Future<Output = ()> + Unpin {
+    // Most commands have one handler, which needs no second allocation.
+    let [only] = &*chain else {
+        return run_all(chain, 0, context, payload).right_future();
+    };
+    let running = run(only, context.clone(), payload);
+    let end = move |handled: Handled| handled.map_or_else(|error| complain(&context, &error), drop);
+    running.map(end).left_future()
+}
+
 /// Runs handlers until one answers or fails. The caller of this function must [count](Answered::count_error) errors.
 pub(super) fn run_until_answer(
     chain: Chain,

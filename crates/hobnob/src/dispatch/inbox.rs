@@ -6,12 +6,8 @@ use std::{
     sync::Arc,
 };
 
-use bytes::Bytes;
 use futures_util::{FutureExt, future::BoxFuture};
-use hobnob_endpoint::{
-    messaging::RequestKey,
-    wire::{Command, Instant, StreamId},
-};
+use hobnob_endpoint::messaging::{Event, RequestKey};
 use tokio::{task::AbortHandle, time::timeout_at};
 
 use super::{
@@ -26,32 +22,11 @@ use crate::{
     mesh::Mesh,
 };
 
-/// A message for handlers, or the notice that a caller no longer waits for its answer.
-pub(crate) enum Arrived {
-    Message(Message),
-    Cancelled(RequestKey),
-}
-
-/// A message for handlers, and its sender.
-pub(crate) struct Message {
-    sender: SocketAddr,
-    command: u16,
-    payload: Bytes,
-    kind: Kind,
-}
-
-/// How a message was sent.
-pub(crate) enum Kind {
-    OneWay(Option<StreamId>),
-    Unreliable,
-    /// The request, and the time until which its caller waits.
-    Request(RequestKey, Instant),
-}
-
 /// Messages that arrived in one batch.
 #[derive(Default)]
 pub(crate) struct Inbox {
-    arrived: VecDeque<Arrived>,
+    /// Messages with their senders, and notices that a caller no longer waits, as the core has reported them.
+    arrived: VecDeque<(SocketAddr, Event)>,
     /// How many messages were taken out so far.
     pub(crate) taken: u64,
     /// The command of the last message that was taken out.
@@ -62,37 +37,20 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    /// Adds a message.
-    pub(crate) fn push(
-        &mut self,
-        sender: SocketAddr,
-        Command(command): Command,
-        payload: Bytes,
-        kind: Kind,
-    ) {
-        self.arrived.push_back(Arrived::Message(Message {
-            sender,
-            command,
-            payload,
-            kind,
-        }));
-    }
-
-    pub(crate) fn push_cancelled(&mut self, key: RequestKey) {
-        self.arrived.push_back(Arrived::Cancelled(key));
+    pub(crate) fn push(&mut self, sender: SocketAddr, event: Event) {
+        self.arrived.push_back((sender, event));
     }
 
     pub(crate) fn len(&self) -> usize {
         self.arrived.len()
     }
 
-    /// Takes the next message out, for [`Arrived::run`].
+    /// Takes the next message out, for [`run`].
     #[inline]
-    pub(crate) fn next(&mut self) -> Option<Arrived> {
-        let next = self.arrived.pop_front()?;
+    pub(crate) fn next(&mut self) -> Option<(SocketAddr, Event)> {
+        self.command = command(&self.arrived.front()?.1);
         self.taken += 1;
-        self.command = next.command();
-        Some(next)
+        self.arrived.pop_front()
     }
 
     /// Keeps the outcome of a message until [`submit`](Self::submit).
@@ -118,83 +76,79 @@ impl Inbox {
     }
 }
 
-impl Arrived {
-    /// Runs the handlers until they wait for something. If they have ended, returns the outcome for the core.
-    #[inline]
-    pub(crate) fn run(self, laps: &mut Laps<'_>, running: &Running) -> Option<Submission> {
-        match self {
-            Self::Message(message) => message.run(laps, running),
-            Self::Cancelled(key) => {
-                running.abort(key);
-                None
-            }
-        }
-    }
-
-    /// Returns the command whose handlers run, if any do.
-    pub(crate) const fn command(&self) -> Option<u16> {
-        match self {
-            Self::Message(message) => Some(message.command),
-            Self::Cancelled(_) => None,
-        }
+/// Returns the command of an event that is a message.
+const fn command(event: &Event) -> Option<u16> {
+    match event {
+        Event::Request { command, .. }
+        | Event::Message { command, .. }
+        | Event::Unreliable { command, .. } => Some(command.0),
+        _ => None,
     }
 }
 
-impl Message {
-    #[inline]
-    fn run(self, laps: &mut Laps<'_>, running: &Running) -> Option<Submission> {
-        let (mesh, command, payload) = (laps.mesh, self.command, self.payload);
-        let handlers = &mesh.inner.handlers;
-        let Some(chain) = handlers.chain(command) else {
-            return match self.kind {
-                Kind::OneWay(_) => Some(Submission::Handled(1)),
-                Kind::Unreliable => None,
-                Kind::Request(key, _) => {
-                    let answer = Err("the node is shutting down".to_owned());
-                    Some(Submission::Respond(key, answer))
-                }
-            };
-        };
-        let mut context = Context {
-            mesh: mesh.clone(),
-            sender: self.sender,
-            command,
-            deadline: None,
-        };
-        match self.kind {
-            Kind::OneWay(Some(stream)) => {
-                let job = Job {
-                    command,
-                    work: chain::run_all(chain, 0, context, payload),
-                    place: HeldPlace::Incoming(IncomingPlace::new(mesh)),
-                };
-                let handled = streams::run_inline(laps, (self.sender, stream), job);
-                Some(Submission::Handled(handled))
-            }
-            Kind::OneWay(None) => {
-                let work = chain::run_all(chain, 0, context, payload);
-                let is_done = run_inline(laps, command, work, || IncomingPlace::new(mesh));
-                is_done.then_some(Submission::Handled(1))
-            }
-            Kind::Unreliable => {
-                let place = handlers.unreliable.take()?;
-                let work = chain::run_all(chain, 0, context, payload);
-                run_inline(laps, command, work, || place);
-                None
-            }
-            Kind::Request(_, deadline) if deadline <= laps.since => {
-                // The deadline passed while other handlers blocked the threads. The core drops the request by itself.
-                handlers.count_overdue();
-                None
-            }
-            Kind::Request(key, deadline) => {
-                let until = mesh.inner.clock.to_tokio(deadline);
-                context.deadline = Some(until);
-                let work = chain::run_until_answer(chain, context, payload);
-                let answer = run_request(laps, running, (key, until), command, work)?;
-                Some(Submission::Respond(key, answer))
-            }
+/// Runs the handlers of a message until they wait for something. If they have ended, returns the outcome for the core.
+#[inline]
+pub(crate) fn run(
+    (sender, event): (SocketAddr, Event),
+    laps: &mut Laps<'_>,
+    running: &Running,
+) -> Option<Submission> {
+    if let Event::Cancelled { key } = event {
+        running.abort(key);
+    }
+    let (mesh, command) = (laps.mesh, command(&event)?);
+    let handlers = &mesh.inner.handlers;
+    // Handlers are only removed when the driver has ended. After that, no outcome reaches the core.
+    let chain = handlers.chain(command)?;
+    let mut context = Context {
+        mesh: mesh.clone(),
+        sender,
+        command,
+        deadline: None,
+    };
+    match event {
+        Event::Request { deadline, .. } if deadline <= laps.since => {
+            // The deadline passed while other handlers blocked the threads. The core drops the request by itself.
+            handlers.count_overdue();
+            None
         }
+        Event::Request {
+            key,
+            deadline,
+            payload,
+            ..
+        } => {
+            let until = mesh.inner.clock.to_tokio(deadline);
+            context.deadline = Some(until);
+            let work = chain::run_until_answer(chain, context, payload);
+            let answer = run_request(laps, running, (key, until), command, work)?;
+            Some(Submission::Respond(key, answer))
+        }
+        Event::Message {
+            stream: Some(stream),
+            payload,
+            ..
+        } => {
+            let job = Job {
+                command,
+                work: chain::run_all(chain, 0, context, payload),
+                place: HeldPlace::Incoming(IncomingPlace::new(mesh)),
+            };
+            let handled = streams::run_inline(laps, (sender, stream), job);
+            Some(Submission::Handled(handled))
+        }
+        Event::Message { payload, .. } => {
+            let work = chain::begin_all(chain, context, payload);
+            let is_done = run_inline(laps, command, work, || IncomingPlace::new(mesh));
+            is_done.then_some(Submission::Handled(1))
+        }
+        Event::Unreliable { payload, .. } => {
+            let place = handlers.unreliable.take()?;
+            let work = chain::begin_all(chain, context, payload);
+            run_inline(laps, command, work, || place);
+            None
+        }
+        _ => None,
     }
 }
 
@@ -204,7 +158,7 @@ impl Message {
 fn run_inline<P: Send + 'static>(
     laps: &mut Laps<'_>,
     command: u16,
-    mut work: BoxFuture<'static, ()>,
+    mut work: impl Future<Output = ()> + Unpin + Send + 'static,
     place: impl FnOnce() -> P,
 ) -> bool {
     let is_done = (&mut work).now_or_never().is_some();

@@ -7,6 +7,6 @@ pub(crate) mod local;
 mod registry;
 mod streams;
 
-pub(crate) use inbox::{Inbox, Kind, Running, answer_too_large};
+pub(crate) use inbox::{Inbox, Running, answer_too_large, run};
 pub(crate) use laps::Laps;
 pub(crate) use registry::{BY_NUMBER, Handlers};

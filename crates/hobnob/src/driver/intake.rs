@@ -8,12 +8,11 @@ use hobnob_endpoint::{
     self as endpoint, gossip,
     messaging::{self, Failure, Token},
     shared,
-    wire::Instant,
+    wire::{Instant, Peer},
 };
 
 use super::{core::Core, run::Driver};
 use crate::{
-    dispatch::Kind,
     error::RequestError,
     events::{Event, Incompatibility, from_gossip, from_values},
 };
@@ -82,12 +81,22 @@ impl Driver {
                 payload,
                 is_reliable,
             } => {
-                let kind = if is_reliable {
-                    Kind::OneWay(None)
-                } else {
-                    Kind::Unreliable
+                // This node may have no session with the origin. The inbox goes by the address, and does not read the peer.
+                let (peer, stream) = (Peer { slot: 0, epoch: 0 }, None);
+                let message = match is_reliable {
+                    true => messaging::Event::Message {
+                        peer,
+                        command,
+                        stream,
+                        payload,
+                    },
+                    false => messaging::Event::Unreliable {
+                        peer,
+                        command,
+                        payload,
+                    },
                 };
-                self.inbox.push(origin, command, payload, kind);
+                self.inbox.push(origin, message);
             }
             endpoint::Event::Member(gossip::Event::LeaveFinished { confirmed, total }) => {
                 let _ = self.inner.left.set((confirmed, total));
@@ -125,30 +134,19 @@ impl Driver {
 
     fn sort_message(&mut self, core: &mut Core, now: Instant, message: messaging::Event) {
         use messaging::Event;
-        let (peer, command, payload, kind) = match message {
+        let peer = match message {
             Event::Sent { token, result } => {
                 return self.end(token, result.map(|()| Bytes::new()));
             }
             Event::Answered { token, result } => return self.end(token, result),
-            Event::Message {
-                peer,
-                command,
-                stream,
-                payload,
-            } => (peer, command, payload, Kind::OneWay(stream)),
-            Event::Unreliable {
-                peer,
-                command,
-                payload,
-            } => (peer, command, payload, Kind::Unreliable),
-            Event::Request {
-                key,
-                peer,
-                command,
-                payload,
-                deadline,
-            } => (peer, command, payload, Kind::Request(key, deadline)),
-            Event::Cancelled { key } => return self.inbox.push_cancelled(key),
+            Event::Message { peer, .. }
+            | Event::Unreliable { peer, .. }
+            | Event::Request { peer, .. } => peer,
+            Event::Cancelled { .. } => {
+                // This node itself stops the handlers, also when the caller's session is gone.
+                let me = self.inner.settings.address;
+                return self.inbox.push(me, message);
+            }
             Event::Writable { .. } => {
                 core.retry_parked(now);
                 return self.inner.writable.notify_waiters();
@@ -156,8 +154,8 @@ impl Driver {
             _ => return,
         };
         if let Some(sender) = core.endpoint.sessions().remote(peer) {
-            self.inbox.push(sender.addr, command, payload, kind);
-        } else if matches!(kind, Kind::OneWay(_)) {
+            self.inbox.push(sender.addr, message);
+        } else if matches!(message, Event::Message { .. }) {
             // The sender's session is gone, so the handlers could not be told who sent the message.
             core.endpoint.handled(1);
         }

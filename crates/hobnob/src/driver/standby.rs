@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use super::{run::Driver, watch};
 use crate::{
-    dispatch::{Laps, Running},
+    dispatch::{self, Laps, Running},
     lock::Mutex,
     mesh::Mesh,
 };
@@ -57,8 +57,10 @@ impl Standby {
     }
 
     /// Notes that a handler has returned from which the driver was taken.
-    fn note_returned(&self, number: u64, command: Option<u16>, blocked: Duration) {
-        self.blocked.lock().retain(|it| it.number != number);
+    fn note_returned(&self, number: u64, blocked: Duration) {
+        let is_it = |it: &mut Blocked| it.number == number;
+        let handler = self.blocked.lock().extract_if(.., is_it).next();
+        let command = handler.and_then(|it| it.command);
         if let Some(command) = command.filter(|_| blocked >= LOGGED_FROM) {
             tracing::warn!(
                 command,
@@ -105,15 +107,14 @@ pub(super) fn dispatch(
     watch::wake();
     let mut laps = Laps::begin(mesh);
     loop {
-        let command = next.command();
-        let outcome = next.run(&mut laps, running);
+        let outcome = dispatch::run(next, &mut laps, running);
         let mut standby = inner.standby.driver.lock();
         // A task that took the driver has gone on to another message before it put the driver back here.
         let mine = standby.as_mut().filter(|it| it.inbox.taken == number);
         let Some(driver) = mine else {
             drop(standby);
             let blocked = inner.clock.now().saturating_since(began);
-            inner.standby.note_returned(number, command, blocked);
+            inner.standby.note_returned(number, blocked);
             if let Some(outcome) = outcome {
                 inner.submit(outcome, false);
             }

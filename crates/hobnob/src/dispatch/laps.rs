@@ -9,7 +9,7 @@ use crate::mesh::Mesh;
 pub(crate) struct Laps<'a> {
     pub(super) mesh: &'a Mesh,
     /// When the current handlers began.
-    pub(super) since: Instant,
+    pub(crate) since: Instant,
 }
 
 impl<'a> Laps<'a> {

@@ -29,15 +29,17 @@ impl Driver {
     /// Timers wait until the socket holds nothing more, and only those run that were due before it was read. A process
     /// that was paused finds all its timers overdue, but its socket holds the answers that make many of them needless.
     pub(super) fn take_in(&mut self) -> usize {
+        // Read before the socket: a timer that was due then was not answered by anything that had arrived by then.
         let before = self.now;
         let inner = self.inner.clone();
         let mut core = inner.core();
         // What arrived may answer something that was sent after `before`.
         let now = inner.clock.now();
+        self.now = now;
         // Handlers that have ended free places for new messages.
         core.carry_out(now, inner.submissions(), true);
         let armed = Instant::from_nanos(inner.armed.load(Ordering::Acquire));
-        core.endpoint.set_lateness(before.saturating_since(armed));
+        core.endpoint.set_lateness(now.saturating_since(armed));
         // Useless datagrams do not count towards the part. Otherwise a flood of them would leave less of each round for
         // the others.
         let mut left = self.part;
@@ -48,7 +50,7 @@ impl Driver {
             left -= usize::from(core.endpoint.handle_datagram(now, path, datagram));
         }
         let is_read = !self.has_more && self.datagrams.is_empty();
-        let is_due = core.poll_timeout().is_some_and(|at| at <= before);
+        let is_due = armed <= before && core.poll_timeout().is_some_and(|at| at <= before);
         if is_due && !is_read && self.rounds_overdue < ROUNDS_OVERDUE_MAX {
             self.rounds_overdue += u32::from(self.datagrams.is_empty());
         } else {

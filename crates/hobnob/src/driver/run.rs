@@ -96,7 +96,7 @@ pub(super) struct Driver {
     pub(super) rounds_overdue: u32,
     /// Counts the rounds.
     pub(super) round: u64,
-    /// When the current round began.
+    /// The last reading of the clock.
     pub(super) now: Instant,
     /// Must be dropped last.
     _end: End,
@@ -114,11 +114,10 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
     // Another task may have had the driver until now, and its handlers may have taken long. So the answers that wait
     // are sent first, signs of life among them.
     driver.inbox.submit(&inner);
+    driver.now = inner.clock.now();
     driver.send(sleep.as_mut());
     while !inner.is_closed() {
         inner.submissions().begin_as_driver();
-        // Read before the socket: a timer that is due now was not answered by anything that arrived until now.
-        driver.now = inner.clock.now();
         driver.receive().await;
         woken += driver.take_in();
         driver.round += 1;
@@ -140,6 +139,7 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
             // (measured).
             if std::mem::take(&mut woken) > 1 {
                 let_others_run().await;
+                driver.now = inner.clock.now();
                 // The next answers have often arrived meanwhile.
                 (driver.has_more, batches) = (true, 0);
             }
@@ -167,7 +167,10 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
         tokio::select! {
             biased;
             _ = driver.socket.readable() => {}
-            () = sleep.as_mut() => inner.clock.notice_sleep(),
+            () = sleep.as_mut() => {
+                inner.clock.notice_sleep();
+                driver.now = inner.clock.now();
+            }
             // A caller woke the driver. Other callers that are ready add their messages first.
             () = inner.wake.notified() => let_others_run().await,
             _ = driver.socket.writable(), if visit == Visit::Blocked => {}
@@ -244,8 +247,7 @@ impl Driver {
     /// An alarm that is set for an earlier time stays: under load deadlines move on with every datagram, and one
     /// needless wake-up costs less than to move the alarm each time.
     fn send(&mut self, mut sleep: Pin<&mut Sleep>) -> (Visit, bool) {
-        let inner = &self.inner;
-        let now = inner.clock.now();
+        let (inner, now) = (&self.inner, self.now);
         let (mut alarm, mut has_events) = (None, false);
         let visit = inner.sender().visit(inner, now, &mut self.ended, |core| {
             has_events = core.endpoint.has_events();

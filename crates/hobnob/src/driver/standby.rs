@@ -121,6 +121,7 @@ pub(super) fn dispatch(
             return None;
         };
         driver.inbox.file(outcome);
+        driver.now = laps.since;
         match (number + 1 < end).then(|| driver.inbox.next()).flatten() {
             Some(message) => next = message,
             None => return standby.take(),

@@ -264,14 +264,19 @@ impl Endpoint {
 
     /// The next event.
     pub fn poll_event(&mut self) -> Option<Event> {
-        if self.events.is_empty()
-            && let Some(event) = self.messaging.poll_event()
-        {
-            return Some(Event::Message(event));
-        }
-        self.events
-            .pop_front()
+        self.poll_message()
+            .map(Event::Message)
+            .or_else(|| self.events.pop_front())
             .or_else(|| self.shared.poll_event().map(Event::Shared))
+    }
+
+    /// The next event, if it is one of the messaging core. Under load nearly all are, and this copies them less often.
+    #[inline]
+    pub fn poll_message(&mut self) -> Option<messaging::Event> {
+        if !self.events.is_empty() {
+            return None;
+        }
+        self.messaging.poll_event()
     }
 
     /// Whether [`Endpoint::poll_event`] would return an event.

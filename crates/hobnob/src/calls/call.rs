@@ -4,7 +4,7 @@ use std::{
     future::{Future, IntoFuture},
     marker::PhantomData,
     pin::Pin,
-    task::{Context, Poll, Waker},
+    task::{Context, Poll, Waker, ready},
     time::Duration,
 };
 
@@ -124,6 +124,7 @@ impl<T: Answer> IntoFuture for Call<T> {
     type Output = Result<T::Value, RequestError>;
     type IntoFuture = UnderWay<T>;
 
+    #[inline(always)]
     fn into_future(mut self) -> UnderWay<T> {
         let (payload, message) = (self.message.take_payload(), self.message);
         let (command, now) = (message.command, message.mesh.inner.clock.now());
@@ -215,6 +216,7 @@ impl<T> UnderWay<T> {
         }
     }
 
+    #[inline(always)]
     fn begin(&self, outbound: Outbound, waker: &Waker) -> State {
         let inner = &self.mesh.inner;
         if outbound.to.addr == self.mesh.address() && !inner.is_closed() {
@@ -228,35 +230,33 @@ impl<T> UnderWay<T> {
 impl<T: Answer> Future for UnderWay<T> {
     type Output = Result<T::Value, RequestError>;
 
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let ended = State::Failed(RequestError::Closed);
-        let mut state = std::mem::replace(&mut self.state, ended);
-        if let State::Ready(outbound) = state {
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        const ENDED: State = State::Failed(RequestError::Closed);
+        let this = self.get_mut();
+        if matches!(this.state, State::Ready(_))
+            && let State::Ready(outbound) = std::mem::replace(&mut this.state, ENDED)
+        {
             let waits = outbound.waits;
-            state = self.begin(outbound, cx.waker());
-            if waits && matches!(state, State::Waiting(_)) {
+            this.state = this.begin(outbound, cx.waker());
+            if waits && matches!(this.state, State::Waiting(_)) {
                 // The end of the call wakes the caller, because its waker is registered by now.
-                self.state = state;
                 return Poll::Pending;
             }
         }
-        let inner = &self.mesh.inner;
-        let answer = match &mut state {
-            State::Waiting(token) => inner.poll(*token, cx.waker()),
-            State::Local(running) => running.as_mut().poll(cx).map(|answer| {
-                let error = answer.as_ref().err().map(RequestError::kind);
-                inner.count_request(self.asked, error);
+        let inner = &this.mesh.inner;
+        let answer = match &mut this.state {
+            State::Waiting(token) => ready!(inner.poll(*token, cx.waker())),
+            State::Local(running) => {
+                let answer = ready!(running.as_mut().poll(cx));
+                inner.count_request(this.asked, answer.as_ref().err().map(RequestError::kind));
                 answer
-            }),
-            State::Failed(error) => Poll::Ready(Err(error.clone())),
-            State::Ready(_) => Poll::Pending,
+            }
+            State::Failed(error) => Err(error.clone()),
+            State::Ready(_) => return Poll::Pending,
         };
-        let Poll::Ready(answer) = answer else {
-            self.state = state;
-            return Poll::Pending;
-        };
+        this.state = ENDED;
         let read = T::read(answer?);
-        if let (Err(error), Some(asked)) = (&read, self.asked) {
+        if let (Err(error), Some(asked)) = (&read, this.asked) {
             let commands = &inner.commands;
             commands.of(asked.command).add_request_error(error.kind());
         }

@@ -47,6 +47,7 @@ pub(super) fn run_all(
 }
 
 /// Does the same as [`run_all`] for a message whose turn has come: a handler may be called before this returns.
+#[inline(always)]
 pub(super) fn begin_all(
     chain: Chain,
     context: Context,
@@ -62,6 +63,7 @@ pub(super) fn begin_all(
 }
 
 /// Runs handlers until one answers or fails. The caller of this function must [count](Answered::count_error) errors.
+#[inline(always)]
 pub(super) fn run_until_answer(
     chain: Chain,
     context: Context,
@@ -105,6 +107,7 @@ fn complain(context: &Context, error: &str) {
 }
 
 /// Runs one handler. A panic becomes an error like any other, even if it happens while the handler's data is dropped.
+#[inline(always)]
 fn run(
     handler: &ErasedHandler,
     context: Context,

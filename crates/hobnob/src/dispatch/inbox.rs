@@ -87,7 +87,7 @@ const fn command(event: &Event) -> Option<u16> {
 }
 
 /// Runs the handlers of a message until they wait for something. If they have ended, returns the outcome for the core.
-#[inline]
+#[inline(always)]
 pub(crate) fn run(
     (sender, event): (SocketAddr, Event),
     laps: &mut Laps<'_>,

@@ -25,6 +25,7 @@ impl Inner {
     ///
     /// A call that must not wait for room learns at once whether the core takes it. The others never wait for the
     /// core's lock.
+    #[inline(always)]
     pub(crate) fn begin(
         &self,
         mut outbound: Outbound,
@@ -54,6 +55,7 @@ impl Inner {
     }
 
     /// Returns how a call ended, once it has.
+    #[inline(always)]
     pub(crate) fn poll(&self, token: Token, waker: &Waker) -> Poll<Outcome> {
         let ended = self.calls().poll(token, waker);
         ended.map_or(Poll::Pending, Poll::Ready)
@@ -78,6 +80,7 @@ impl Inner {
     /// Leaves a submission for the core. If it is the only one, the caller sends at once in its own task, so that a
     /// single request needs no switch to another task. Otherwise the driver sends, and all that is added until it runs
     /// shares datagrams.
+    #[inline(always)]
     pub(crate) fn submit(&self, submission: Submission, is_alone: bool) {
         let next = match is_alone {
             true => Combiner::Caller,

@@ -37,6 +37,7 @@ pub(crate) struct Completions {
 impl Completions {
     /// Adds a call. `waker` is woken when it ends, and `asked` is set for a request whose duration is measured. Returns
     /// `None` once the table is closed.
+    #[inline(always)]
     pub(crate) fn begin(&mut self, waker: Waker, asked: Option<Asked>) -> Option<Token> {
         if self.closed {
             return None;
@@ -60,6 +61,7 @@ impl Completions {
 
     /// Returns the outcome once there is one, and frees the slot. Until then `waker` is the one to wake, and the
     /// previous waker is returned if it was a different one.
+    #[inline(always)]
     pub(crate) fn poll(&mut self, call: Token, waker: &Waker) -> Result<Outcome, Option<Waker>> {
         if let Some(Slot::Waiting(old, _)) = self.slot(call) {
             let is_new = !old.will_wake(waker);
@@ -80,6 +82,7 @@ impl Completions {
     }
 
     /// Stores the outcome of a call. Returns the waker, to be woken once the lock is released, and `asked`.
+    #[inline(always)]
     pub(crate) fn file(&mut self, call: Token, outcome: Outcome) -> Option<(Waker, Option<Asked>)> {
         self.begun = 0;
         finish(self.slot(call)?, outcome)
@@ -112,6 +115,7 @@ impl Completions {
 }
 
 /// Only the first outcome counts: a call that ended because the node closed does not end again.
+#[inline(always)]
 fn finish(slot: &mut Slot, outcome: Outcome) -> Option<(Waker, Option<Asked>)> {
     if !matches!(slot, Slot::Waiting(..)) {
         return None;

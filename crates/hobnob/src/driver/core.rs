@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use hobnob_endpoint::{
     CallError, Endpoint,
-    messaging::{CallKey, RequestKey, RespondError, SendError as Refused, Token},
+    messaging::{CallKey, Failure, RequestKey, RespondError, SendError as Refused, Token},
     wire::{Instant, ResponseStatus},
 };
 use hobnob_relay::Relays;
@@ -40,7 +40,7 @@ pub(crate) struct Core {
     parked: Parked,
     /// Submissions that are being carried out. Empty at all other times; kept for its memory.
     taken: Vec<Submission>,
-    /// Calls that ended here, not in the endpoint.
+    /// Calls that have ended, until they are taken.
     ended: Vec<(Token, Outcome)>,
 }
 
@@ -90,8 +90,11 @@ impl Core {
         self.taken = taken;
     }
 
-    /// Moves the calls that ended here since the last time into `ended`, so that their callers can be told.
+    /// Moves the calls that ended since the last time into `ended`, so that their callers can be told.
     pub(super) fn take_ended(&mut self, ended: &mut Ended) {
+        if ended.outcomes.is_empty() {
+            std::mem::swap(&mut ended.outcomes, &mut self.ended);
+        }
         ended.outcomes.append(&mut self.ended);
     }
 
@@ -130,6 +133,7 @@ impl Core {
         }
     }
 
+    #[inline(always)]
     pub(super) fn call(&mut self, now: Instant, outbound: Outbound) {
         let token = outbound.call.token;
         let taken = if self.parked.is_behind(&outbound) {
@@ -145,6 +149,14 @@ impl Core {
         }
     }
 
+    /// Notes that the endpoint has ended a call. So the next call of its slot need not withdraw it.
+    #[inline]
+    pub(super) fn end(&mut self, token: Token, result: Result<Bytes, Failure>) {
+        self.forget(token);
+        self.ended.push((token, result.map_err(RequestError::from)));
+    }
+
+    #[inline(always)]
     fn note_begun(&mut self, token: Token, taken: Result<CallKey, CallError>) {
         match taken {
             Ok(key) => self.keep(token, Whereabouts::Endpoint(key)),
@@ -152,6 +164,7 @@ impl Core {
         }
     }
 
+    #[inline(always)]
     fn keep(&mut self, token: Token, whereabouts: Whereabouts) {
         let slot = slot(token);
         if slot >= self.calls.len() {
@@ -167,11 +180,14 @@ impl Core {
     }
 
     fn cancel(&mut self, token: Token) {
-        if let Some(call) = self.calls.get_mut(slot(token))
-            && let Some((_, whereabouts)) = call.take_if(|(of, _)| *of == token)
-        {
+        if let Some((_, whereabouts)) = self.forget(token) {
             self.withdraw(whereabouts);
         }
+    }
+
+    fn forget(&mut self, token: Token) -> Option<(Token, Whereabouts)> {
+        let call = self.calls.get_mut(slot(token))?;
+        call.take_if(|(of, _)| *of == token)
     }
 
     fn withdraw(&mut self, whereabouts: Whereabouts) {

@@ -5,17 +5,12 @@ use std::sync::{Arc, atomic::Ordering};
 
 use bytes::Bytes;
 use hobnob_endpoint::{
-    self as endpoint, gossip,
-    messaging::{self, Failure, Token},
-    shared,
+    self as endpoint, gossip, messaging, shared,
     wire::{Instant, Peer},
 };
 
 use super::{core::Core, run::Driver};
-use crate::{
-    error::RequestError,
-    events::{Event, Incompatibility, from_gossip, from_values},
-};
+use crate::events::{Event, Incompatibility, from_gossip, from_values};
 
 /// The most batches for which due timers wait until the socket is read. A receive buffer of 4 MiB holds as many batches
 /// of eight ordinary datagrams, if the kernel's bookkeeping takes about as much memory as the datagrams. So a socket
@@ -62,6 +57,9 @@ impl Driver {
         }
         // The snapshot is published first, so that a reader of an event finds the change in it.
         self.publish(&mut core, now);
+        while let Some(message) = core.endpoint.poll_message() {
+            self.sort_message(&mut core, now, message);
+        }
         while let Some(event) = core.endpoint.poll_event() {
             self.sort(&mut core, now, event);
         }
@@ -134,13 +132,14 @@ impl Driver {
         }
     }
 
+    #[inline(always)]
     fn sort_message(&mut self, core: &mut Core, now: Instant, message: messaging::Event) {
         use messaging::Event;
         let peer = match message {
             Event::Sent { token, result } => {
-                return self.end(token, result.map(|()| Bytes::new()));
+                return core.end(token, result.map(|()| Bytes::new()));
             }
-            Event::Answered { token, result } => return self.end(token, result),
+            Event::Answered { token, result } => return core.end(token, result),
             Event::Message { peer, .. }
             | Event::Unreliable { peer, .. }
             | Event::Request { peer, .. } => peer,
@@ -161,11 +160,6 @@ impl Driver {
             // The sender's session is gone, so the handlers could not be told who sent the message.
             core.endpoint.handled(1);
         }
-    }
-
-    fn end(&mut self, token: Token, result: Result<Bytes, Failure>) {
-        let outcome = result.map_err(RequestError::from);
-        self.ended.outcomes.push((token, outcome));
     }
 
     fn publish(&mut self, core: &mut Core, now: Instant) {

@@ -48,6 +48,7 @@ impl<T> Submissions<T> {
 
     /// Adds a submission. If there is no combiner, `next` becomes it and is returned: the caller must start it.
     #[must_use]
+    #[inline(always)]
     pub(crate) fn add(&self, submission: T, next: Combiner) -> Option<Combiner> {
         let mut state = self.lock();
         state.submissions.push(submission);

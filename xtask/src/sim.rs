@@ -41,6 +41,7 @@ const CI_OTHERS: &[(&str, &str)] = &[
     ("hearsay", "20"),
     ("hostile", "100"),
     ("program", "20"),
+    ("blocking", "30"),
     ("bulk", "6"),
     ("large", "6"),
     ("saturated", "4"),
@@ -217,7 +218,7 @@ pub fn check_membership(shell: &mut Shell) -> Result<(), String> {
 /// Features of the simulator that a scenario needs. The others are built without the facade, which is much quicker.
 pub fn features(scenario: &str) -> &'static str {
     match scenario {
-        "program" => "cluster",
+        "program" | "blocking" => "cluster",
         _ => "",
     }
 }

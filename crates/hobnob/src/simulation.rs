@@ -6,7 +6,7 @@ use std::{
     io,
     net::{IpAddr, SocketAddr},
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -64,12 +64,22 @@ impl VirtualClock {
 
 /// The name service of a world: host names and their addresses.
 #[derive(Debug, Default)]
-pub struct Names(Mutex<BTreeMap<String, Vec<IpAddr>>>);
+pub struct Names {
+    hosts: Mutex<BTreeMap<String, Vec<IpAddr>>>,
+    /// Is asked for unknown names. Without it, their lookups fail at once.
+    pub server: OnceLock<Arc<dyn NameServer>>,
+}
+
+/// A name server that knows no names.
+pub trait NameServer: std::fmt::Debug + Send + Sync {
+    /// Blocks the thread for as long as a lookup takes, as the system's resolver does.
+    fn ask(&self);
+}
 
 impl Names {
     /// Sets the hosts that a name stands for. An empty list removes the name.
     pub fn set(&self, name: &str, hosts: Vec<IpAddr>) {
-        let mut names = self.0.lock();
+        let mut names = self.hosts.lock();
         if hosts.is_empty() {
             names.remove(name);
         } else {
@@ -82,7 +92,7 @@ impl Names {
         let unknown = || io::Error::from(io::ErrorKind::NotFound);
         let (name, port) = seed.rsplit_once(':').ok_or_else(unknown)?;
         let port = port.parse().map_err(io::Error::other)?;
-        let names = self.0.lock();
+        let names = self.hosts.lock();
         let hosts = names.get(name).ok_or_else(unknown)?;
         Ok(hosts.iter().map(|ip| SocketAddr::new(*ip, port)).collect())
     }

@@ -94,6 +94,27 @@ async fn a_handler_that_blocks_the_only_thread_is_named() {
 }
 
 #[tokio::test]
+async fn a_handler_that_waits_and_then_blocks_is_named() {
+    keep_log();
+    let (a, b) = pair().await;
+    let command = COMMAND + 20;
+    let handler = async |_: Context, (): ()| {
+        tokio::task::yield_now().await;
+        std::thread::sleep(NAMED_FROM);
+        Ok::<_, String>(())
+    };
+    b.handle(command, handler).unwrap();
+    for (caller, times) in [(&a, 1), (&b, 2)] {
+        ends("it", caller.request(command, b.address(), ()))
+            .await
+            .unwrap();
+        let warnings = warnings(command);
+        assert!(warnings.len() >= times, "{warnings:?}");
+        assert!(warnings[times - 1].contains("blocked="));
+    }
+}
+
+#[tokio::test]
 async fn a_one_way_message_whose_handler_fails_is_named_with_its_sender() {
     keep_log();
     let (a, b) = pair().await;

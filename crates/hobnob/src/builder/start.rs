@@ -166,7 +166,7 @@ impl Options {
         let inner = Arc::new(inner);
         let mesh = Mesh::from_inner(inner.clone());
         mesh.declare(|standing| standing.is_ready = !self.manual_ready);
-        tokio::spawn(driver::run(inner.clone(), socket));
+        tokio::spawn(driver::run(&inner, socket));
         let remembered = self.peers_file.map(|path| {
             let remembered = Arc::new(Remembered::read(&path));
             tokio::spawn(peers::run(inner.clone(), path, remembered.clone()));

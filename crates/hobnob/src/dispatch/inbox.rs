@@ -165,11 +165,8 @@ fn run_inline<P: Send + 'static>(
     if is_done {
         laps.end(command);
     } else {
-        let held = (laps.move_to_task(command), place());
-        tokio::spawn(async move {
-            work.await;
-            drop(held);
-        });
+        let (at_work, place) = (laps.move_to_task(command), place());
+        tokio::spawn(at_work.run(work).map(|()| drop(place)));
     }
     is_done
 }
@@ -208,7 +205,8 @@ fn run_request(
     if let Some(answered) = (&mut work).now_or_never() {
         laps.end(command);
         answered.count_error(mesh, command);
-        run_rest(mesh, answered.rest);
+        laps.has_spawned |= answered.rest.is_some();
+        run_rest(mesh, command, answered.rest);
         return Some(answered.handled);
     }
     let at_work = laps.move_to_task(command);
@@ -217,8 +215,7 @@ fn run_request(
     let mut table = running.tasks.lock();
     let task = tokio::spawn(async move {
         // A caller that gave up while the handlers blocked their thread found no task to abort.
-        let answered = timeout_at(until, work).await;
-        drop(at_work);
+        let answered = timeout_at(until, at_work.run(work)).await;
         let mut tasks = tasks.lock();
         tasks.remove(&key);
         let is_alone = tasks.is_empty();
@@ -228,7 +225,7 @@ fn run_request(
         let Answered { handled, rest } = answered;
         mesh.inner
             .submit(Submission::Respond(key, handled), is_alone);
-        run_rest(&mesh, rest);
+        run_rest(&mesh, command, rest);
     });
     table.insert(key, task.abort_handle());
     None
@@ -236,15 +233,14 @@ fn run_request(
 
 /// Runs the handlers after the one that answered. If too many such handlers wait already, these are dropped as soon as
 /// they would wait.
-pub(super) fn run_rest(mesh: &Mesh, rest: Option<BoxFuture<'static, ()>>) {
-    let Some(mut rest) = rest else { return };
+pub(super) fn run_rest(mesh: &Mesh, command: u16, rest: Option<BoxFuture<'static, ()>>) {
+    let Some(rest) = rest else { return };
+    let inner = mesh.inner.clone();
+    let mut rest = async move { inner.standby.watched(command, rest).await }.boxed();
     if (&mut rest).now_or_never().is_none()
         && let Some(place) = mesh.inner.handlers.after_answer.take()
     {
-        tokio::spawn(async move {
-            rest.await;
-            drop(place);
-        });
+        tokio::spawn(rest.map(|()| drop(place)));
     }
 }
 

@@ -10,12 +10,18 @@ pub(crate) struct Laps<'a> {
     pub(super) mesh: &'a Mesh,
     /// When the current handlers began.
     pub(crate) since: Instant,
+    /// Whether handlers were moved to a task since this was last cleared.
+    pub(crate) has_spawned: bool,
 }
 
 impl<'a> Laps<'a> {
     pub(crate) fn begin(mesh: &'a Mesh) -> Self {
         let since = mesh.inner.clock.now();
-        Self { mesh, since }
+        Self {
+            mesh,
+            since,
+            has_spawned: false,
+        }
     }
 
     /// Counts the current handlers, which have ended.
@@ -30,6 +36,7 @@ impl<'a> Laps<'a> {
 
     /// Moves the current handlers to a task, because they wait for something.
     pub(super) fn move_to_task(&mut self, command: u16) -> AtWork {
+        self.has_spawned = true;
         let mut at_work = AtWork::begin(self.mesh, command);
         std::mem::swap(&mut self.since, &mut at_work.since);
         at_work
@@ -51,6 +58,11 @@ impl AtWork {
             command,
             since: mesh.inner.clock.now(),
         }
+    }
+
+    /// Runs the handlers to their end.
+    pub(super) async fn run<T>(self, work: impl Future<Output = T>) -> T {
+        self.mesh.inner.standby.watched(self.command, work).await
     }
 }
 

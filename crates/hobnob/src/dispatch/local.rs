@@ -1,6 +1,7 @@
 //! Messages that a node sends to itself. They go to its own handlers without crossing the network.
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use hobnob_endpoint::{
     messaging::{Call, CallKind},
     wire::{Command, StreamId},
@@ -48,11 +49,10 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     let until = inner.clock.to_tokio(deadline);
     let context = context(&mesh, command, Some(until));
     let handling = async {
-        let at_work = AtWork::begin(&mesh, command);
-        let answered = chain::run_until_answer(chain, context, payload).await;
-        drop(at_work);
+        let work = async { chain::run_until_answer(chain, context, payload).await };
+        let answered = AtWork::begin(&mesh, command).run(work).await;
         answered.count_error(&mesh, command);
-        run_rest(&mesh, answered.rest);
+        run_rest(&mesh, command, answered.rest);
         answered.handled
     };
     let handled = tokio::select! {
@@ -88,10 +88,7 @@ pub(crate) fn send(
         return Ok(());
     }
     let at_work = AtWork::begin(mesh, command);
-    tokio::spawn(async move {
-        work.await;
-        drop((at_work, place));
-    });
+    tokio::spawn(at_work.run(work).map(|()| drop(place)));
     Ok(())
 }
 

@@ -110,14 +110,14 @@ async fn go_on(mesh: Mesh, key: Key, at_work: AtWork, job: Job) {
         mesh,
         key: Some(key),
     };
-    job.work.await;
-    drop((at_work, job.place));
+    at_work.run(job.work).await;
+    drop(job.place);
     while let Some(job) = busy.mesh.inner.handlers.streams.next(&key) {
         // Handlers that never wait must not keep the other tasks of this thread waiting.
         tokio::task::yield_now().await;
         let at_work = AtWork::begin(&busy.mesh, job.command);
-        job.work.await;
-        drop((at_work, job.place));
+        at_work.run(job.work).await;
+        drop(job.place);
     }
     busy.key = None;
 }

@@ -62,7 +62,7 @@ pub(crate) struct Inner {
     /// Set once this node's copy of the shared data is complete.
     pub(crate) synced: SetOnce<()>,
     /// Holds the driver while handlers run on its task.
-    pub(super) standby: Standby,
+    pub(crate) standby: Standby,
     /// When the driver will wake by itself, in nanoseconds of the cores' clock.
     pub(crate) armed: AtomicU64,
     pub(crate) joined: Joined,

@@ -2,7 +2,7 @@
 
 use std::{
     collections::VecDeque,
-    future::poll_fn,
+    future::{pending, poll_fn},
     io,
     pin::Pin,
     sync::{Arc, atomic::Ordering},
@@ -51,14 +51,12 @@ const BATCHES_MAX: u32 = 4;
 
 /// Drives a node. When this future ends or is dropped, the node ends, even if the future never ran because its runtime
 /// ended first.
-pub(crate) fn run(inner: Arc<Inner>, socket: Arc<Socket>) -> impl Future<Output = ()> {
-    let driver = Box::new(Driver::new(inner, socket));
-    async {
-        if !driver.inner.clock.is_virtual() {
-            watch::watch(&driver.inner);
-        }
-        drive(driver).await;
+pub(crate) fn run(inner: &Arc<Inner>, socket: Arc<Socket>) -> impl Future<Output = ()> + use<> {
+    let driver = Box::new(Driver::new(inner.clone(), socket));
+    if !inner.clock.is_virtual() {
+        watch::watch(inner);
     }
+    inner.standby.drive(driver)
 }
 
 /// Ends everything that waits for the driver, however the driver ends: by a panic or with its runtime too.
@@ -94,6 +92,8 @@ pub(super) struct Driver {
     pub(super) settling: Settling,
     /// Rounds so far in which timers were due, but the socket had to be read first.
     pub(super) rounds_overdue: u32,
+    /// Whether the driver may have woken or started a task since it last slept. That task waits for this very thread.
+    pub(super) keeps_task: bool,
     /// Counts the rounds.
     pub(super) round: u64,
     /// The last reading of the clock.
@@ -120,6 +120,7 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
         inner.submissions().begin_as_driver();
         driver.receive().await;
         woken += driver.take_in();
+        driver.keeps_task |= woken > 0;
         driver.round += 1;
         let count = driver.inbox.len().div_ceil(2).max(PART_MESSAGES);
         let has_answers = loop {
@@ -175,6 +176,8 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
             () = inner.wake.notified() => let_others_run().await,
             _ = driver.socket.writable(), if visit == Visit::Blocked => {}
             _ = &mut closed => {}
+            // Only polled if the driver does go to sleep.
+            () = async { driver.keeps_task = false; pending().await } => {}
         }
     }
     running.abort_all();
@@ -201,6 +204,7 @@ impl Driver {
             version: (0, 0),
             settling,
             rounds_overdue: 0,
+            keeps_task: false,
             round: 0,
             now,
             _end: end,

@@ -5,10 +5,27 @@
 //! that compute for a moment each. So the driver is put on standby while handlers run, where [`watch`](super::watch)
 //! finds it: if the handlers of one round take too long, another task takes the driver and goes on. A handler that
 //! blocks costs one worker thread of the runtime, no more.
+//!
+//! A handler may also block later, in its own task. That can stop the driver too: tokio's idle workers do not take over
+//! the sockets and timers from a blocked one, nor the task that it was to run next. So while any handler blocks,
+//! [`watch`](super::watch) keeps starting tasks that poll the driver. Each of them also wakes an idle worker.
 
-use std::time::{Duration, Instant};
+use std::{
+    future::poll_fn,
+    pin::pin,
+    sync::atomic::{AtomicU64, Ordering},
+    time::{Duration, Instant},
+};
 
-use super::{run::Driver, watch};
+use futures_util::{
+    FutureExt,
+    future::{BoxFuture, Shared, WeakShared},
+};
+
+use super::{
+    run::{Driver, drive},
+    watch,
+};
 use crate::{
     dispatch::{self, Laps, Running},
     lock::Mutex,
@@ -23,15 +40,20 @@ const STUCK_FROM: Duration = Duration::from_secs(10);
 
 /// Holds the driver while its task runs handlers.
 #[derive(Default)]
-pub(super) struct Standby {
+pub(crate) struct Standby {
     driver: Mutex<Option<Box<Driver>>>,
-    /// Handlers that lost the driver and have not returned. There are no more than threads.
+    /// The driver's loop. Only tasks keep it, so that it ends with their runtime.
+    driving: Mutex<Option<WeakShared<BoxFuture<'static, ()>>>>,
+    /// Handlers that have not returned, and have lost the driver or run in a task. There are about as many as threads at
+    /// most.
     blocked: Mutex<Vec<Blocked>>,
+    /// Counts the handlers that have run in tasks.
+    tasks: AtomicU64,
 }
 
-/// A handler that blocks its thread.
+/// A handler that may block its thread.
 struct Blocked {
-    /// The number of its message.
+    /// The number of its message. Handlers in tasks are numbered downwards from the largest number.
     number: u64,
     command: Option<u16>,
     since: Instant,
@@ -39,6 +61,44 @@ struct Blocked {
 }
 
 impl Standby {
+    /// Returns the driver's loop, for the task that is to run it from now on.
+    pub(super) fn drive(&self, driver: Box<Driver>) -> Shared<BoxFuture<'static, ()>> {
+        let driving = drive(driver).boxed().shared();
+        *self.driving.lock() = driving.downgrade();
+        driving
+    }
+
+    /// Returns the driver's loop for one more task to poll, if a handler has not returned for `time`.
+    pub(super) fn needs_help(&self, time: Duration) -> Option<Shared<BoxFuture<'static, ()>>> {
+        let since = self.blocked.lock().first()?.since;
+        (since.elapsed() >= time).then(|| self.driving.lock().as_ref()?.upgrade())?
+    }
+
+    /// Runs handlers outside of the driver's task, and lets [`watch`] see whether they block.
+    pub(crate) async fn watched<T>(&self, command: u16, work: impl Future<Output = T>) -> T {
+        let number = !self.tasks.fetch_add(1, Ordering::Relaxed);
+        let mut work = pin!(work);
+        let poll = poll_fn(|cx| {
+            let since = self.note_running(number, Some(command));
+            watch::wake();
+            let polled = work.as_mut().poll(cx);
+            self.note_returned(number, since.elapsed());
+            polled
+        });
+        poll.await
+    }
+
+    fn note_running(&self, number: u64, command: Option<u16>) -> Instant {
+        let since = Instant::now();
+        self.blocked.lock().push(Blocked {
+            number,
+            command,
+            since,
+            is_logged: false,
+        });
+        since
+    }
+
     /// Returns the round whose handlers run now, if any do. If that is the round `seen` at the last look, they take too
     /// long: then also takes the driver from them, so that another task can go on.
     pub(super) fn look(&self, seen: Option<u64>) -> (Option<u64>, Option<Box<Driver>>) {
@@ -46,17 +106,12 @@ impl Standby {
         let round = standby.as_ref().map(|driver| driver.round);
         let taken = standby.take_if(|_| round == seen);
         if let Some(driver) = &taken {
-            self.blocked.lock().push(Blocked {
-                number: driver.inbox.taken,
-                command: driver.inbox.command,
-                since: Instant::now(),
-                is_logged: false,
-            });
+            self.note_running(driver.inbox.taken, driver.inbox.command);
         }
         (round, taken)
     }
 
-    /// Notes that a handler has returned from which the driver was taken.
+    /// Notes that a handler has returned, and logs it if it took long.
     fn note_returned(&self, number: u64, blocked: Duration) {
         let is_it = |it: &mut Blocked| it.number == number;
         let handler = self.blocked.lock().extract_if(.., is_it).next();
@@ -70,7 +125,7 @@ impl Standby {
         }
     }
 
-    /// Logs the handlers that have blocked for long. Returns whether there are others that may still do so.
+    /// Logs the handlers that have blocked for long. Returns whether any handler has not returned.
     pub(super) fn log_stuck(&self, now: Instant) -> bool {
         let mut blocked = self.blocked.lock();
         for handler in blocked.iter_mut().filter(|it| !it.is_logged) {
@@ -84,7 +139,7 @@ impl Standby {
                 );
             }
         }
-        blocked.iter().any(|it| !it.is_logged)
+        !blocked.is_empty()
     }
 }
 
@@ -103,10 +158,17 @@ pub(super) fn dispatch(
     let began = driver.now;
     let mut number = driver.inbox.taken;
     let end = number + count as u64;
+    let keeps_task = driver.keeps_task;
     *inner.standby.driver.lock() = Some(driver);
     watch::wake();
     let mut laps = Laps::begin(mesh);
+    laps.has_spawned = keeps_task;
     loop {
+        if std::mem::take(&mut laps.has_spawned) {
+            // tokio keeps the task that a worker has woken last for that worker alone (the LIFO slot). An empty task
+            // takes its place, so that other workers can run it if the next handler blocks.
+            tokio::spawn(async {});
+        }
         let outcome = dispatch::run(next, &mut laps, running);
         let mut standby = inner.standby.driver.lock();
         // A task that took the driver has gone on to another message before it put the driver back here.
@@ -122,6 +184,7 @@ pub(super) fn dispatch(
         };
         driver.inbox.file(outcome);
         driver.now = laps.since;
+        driver.keeps_task = laps.has_spawned;
         match (number + 1 < end).then(|| driver.inbox.next()).flatten() {
             Some(message) => next = message,
             None => return standby.take(),

@@ -1,5 +1,5 @@
-//! Finds drivers whose handlers block. One thread does this for all nodes of the process. It sleeps while no handlers
-//! run.
+//! Finds handlers that block, and keeps their drivers going. One thread does this for all nodes of the process. It
+//! sleeps while no handlers run.
 
 use std::{
     sync::{
@@ -10,9 +10,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tokio::runtime::Handle;
+use tokio::{runtime::Handle, time::timeout};
 
-use super::{inner::Inner, run::drive};
+use super::inner::Inner;
 use crate::lock::Mutex;
 
 /// Pause between two looks. If the driver still runs handlers of the same round at the second look, another task takes
@@ -32,6 +32,8 @@ struct Node {
     runtime: Handle,
     /// The round whose handlers ran at the last look.
     seen: Option<u64>,
+    /// Held by the last helping task until it runs, so that no more than one waits for a worker.
+    helper: Arc<()>,
 }
 
 /// Watches a node from now on. The node must run on the current runtime.
@@ -40,6 +42,7 @@ pub(super) fn watch(inner: &Arc<Inner>) {
         inner: Arc::downgrade(inner),
         runtime: Handle::current(),
         seen: None,
+        helper: Arc::default(),
     });
     THREAD.get_or_init(|| {
         let thread = thread::Builder::new().name("hobnob-watch".to_owned());
@@ -93,7 +96,15 @@ fn look() -> bool {
         };
         let (round, driver) = inner.standby.look(node.seen);
         if let Some(driver) = driver {
-            node.runtime.spawn(drive(driver));
+            node.runtime.spawn(inner.standby.drive(driver));
+        } else if Arc::strong_count(&node.helper) == 1
+            && let Some(driving) = inner.standby.needs_help(PAUSE)
+        {
+            let waits = node.helper.clone();
+            node.runtime.spawn(async {
+                drop(waits);
+                timeout(PAUSE, driving).await
+            });
         }
         node.seen = round;
         any |= round.is_some();

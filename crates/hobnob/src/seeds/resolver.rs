@@ -35,14 +35,23 @@ impl Resolver {
         match self {
             Self::System => {
                 let seed = seed.to_owned();
-                let found = in_a_thread(move || Ok(seed.to_socket_addrs()?.collect()));
-                Box::pin(async { found.await? })
+                blocking(move || Ok(seed.to_socket_addrs()?.collect()))
             }
-            Self::Virtual(names) => Box::pin(ready(names.look_up(seed))),
+            Self::Virtual(names) => match (names.look_up(seed), names.server.get().cloned()) {
+                (found @ Err(_), Some(server)) => {
+                    blocking(move || found.inspect_err(|_| server.ask()))
+                }
+                (found, _) => Box::pin(ready(found)),
+            },
             #[cfg(test)]
             Self::Fake(look_up) => look_up(seed),
         }
     }
+}
+
+/// Runs a lookup that blocks its thread.
+fn blocking(look_up: impl FnOnce() -> Found + Send + 'static) -> Lookup {
+    Box::pin(async { in_a_thread(look_up).await? })
 }
 
 /// Returns whether a seed has a form that can be looked up.

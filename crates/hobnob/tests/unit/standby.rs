@@ -14,6 +14,6 @@ fn a_handler_that_does_not_return_is_logged_once() {
     });
     assert!(standby.log_stuck(since + STUCK_FROM / 2), "not yet");
     assert!(!standby.blocked.lock()[0].is_logged);
-    assert!(!standby.log_stuck(since + STUCK_FROM));
+    assert!(standby.log_stuck(since + STUCK_FROM), "it is still watched");
     assert!(standby.blocked.lock()[0].is_logged);
 }

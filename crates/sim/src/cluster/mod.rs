@@ -15,7 +15,7 @@ use std::{
 
 use hobnob::{
     Mesh, MeshBuilder,
-    simulation::{Machine, Names, Room, VirtualClock, VirtualSocket},
+    simulation::{Machine, NameServer, Names, Room, VirtualClock, VirtualSocket},
 };
 use hobnob_endpoint::wire::Instant;
 use rand::{RngExt, SeedableRng, rngs::ChaCha8Rng};
@@ -92,6 +92,11 @@ impl Cluster {
     /// cluster has no names.
     pub fn set_name(&self, name: &str, hosts: impl IntoIterator<Item = IpAddr>) {
         self.names.set(name, hosts.into_iter().collect());
+    }
+
+    /// Sets the server that is asked for unknown names. Only the first call has an effect.
+    pub(crate) fn set_name_server(&self, server: Arc<dyn NameServer>) {
+        let _ = self.names.server.set(server);
     }
 
     /// Starts a node of a type. `set_up` is what its program would do with the mesh: it registers handlers, and may run

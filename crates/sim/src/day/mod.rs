@@ -16,9 +16,11 @@
 //!
 //! # Promises
 //!
-//! The same scenario and seed give the same day, byte for byte. A panic of a core is a violation of that day, and does
-//! not end the run.
+//! The same scenario and seed give the same day, byte for byte, except with [`Scenario::Blocking`]. A panic of a core
+//! is a violation of that day, and does not end the run.
 
+#[cfg(feature = "cluster")]
+mod blocking;
 #[cfg(feature = "cluster")]
 mod broadcast;
 mod calls;
@@ -30,6 +32,8 @@ mod handlers;
 mod hostile;
 mod keys;
 mod load;
+#[cfg(feature = "cluster")]
+mod lookups;
 mod membership;
 mod names;
 mod payload;
@@ -59,6 +63,8 @@ use crate::{Conditions, Fate, Fault, Sim, model::Report};
 use crew::Crew;
 use dice::Dice;
 use plan::Plan;
+#[cfg(not(feature = "cluster"))]
+use program as blocking;
 use trace::{Sink, Trace};
 use weather::Weather;
 
@@ -85,9 +91,11 @@ pub enum Scenario {
     Hearsay,
     /// One member is hostile, and sends datagrams that may do harm.
     Hostile,
-    /// Whole programs: handlers that take any time, some of which fail, shutdowns, silent seeds, and one message to
-    /// many nodes.
+    /// Whole programs: handlers that take any time, some of which fail, shutdowns, silent seeds, a silent name server,
+    /// and one message to many nodes.
     Program,
+    /// Handlers that block their threads. These days run in real time, with real threads.
+    Blocking,
     /// Sixteen nodes send into one slow link. Measures how busy the link is, and the share of the slowest sender.
     Bulk,
     /// Messages of 1 MiB over 5 % loss and a round trip of 20 ms: their goodput.
@@ -100,7 +108,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All of them.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Any,
         Self::Loss,
         Self::Partition,
@@ -112,6 +120,7 @@ impl Scenario {
         Self::Hearsay,
         Self::Hostile,
         Self::Program,
+        Self::Blocking,
         Self::Bulk,
         Self::Large,
         Self::Saturated,
@@ -132,6 +141,7 @@ impl Scenario {
             Self::Hearsay => "hearsay",
             Self::Hostile => "hostile",
             Self::Program => "program",
+            Self::Blocking => "blocking",
             Self::Bulk => "bulk",
             Self::Large => "large",
             Self::Saturated => "saturated",
@@ -180,6 +190,7 @@ pub fn describe(scenario: Scenario, seed: u64) -> String {
     match scenario {
         Scenario::Hostile => return "one hostile member".to_owned(),
         Scenario::Program => return "whole programs".to_owned(),
+        Scenario::Blocking => return "handlers that block".to_owned(),
         _ => {}
     }
     Plan::draw(scenario, &mut Dice::new(seed), &mut words(seed)).to_string()
@@ -203,6 +214,7 @@ fn run_with(scenario: Scenario, seed: u64, sink: Option<Sink>) -> Report {
     match scenario {
         Scenario::Hostile => return hostile::run(seed, sink),
         Scenario::Program => return program::run(seed, sink),
+        Scenario::Blocking => return blocking::run(seed, sink),
         _ => {}
     }
     let trace = sink.map(Trace::new);

@@ -1,0 +1,200 @@
+//! Days on which handlers block their threads. A node must stay Online and serve all else as long as one worker is left.
+//!
+//! A blocked thread cannot be simulated, so these days use real threads and loopback. The seed decides how many workers
+//! there are, how each message comes and where its handler blocks, but not how the threads interleave. Handlers block
+//! until the checks are done, so no check depends on the speed of the machine.
+
+use std::{
+    pin::pin,
+    sync::{Arc, OnceLock},
+    task::{self, Waker},
+    time::Duration,
+};
+
+use hobnob::{Context, Mesh, RequestError};
+use rand::{RngExt, seq::IndexedRandom};
+use tokio::{
+    runtime::Builder,
+    sync::Semaphore,
+    task::JoinSet,
+    time::{sleep, timeout},
+};
+
+use super::{dice::Dice, program::expect_none, trace::Sink};
+use crate::model::Report;
+
+const BLOCKS: u16 = 200;
+const ECHO: u16 = 201;
+
+/// After this time, something that takes milliseconds counts as something that never happens.
+const HANG: Duration = Duration::from_secs(20);
+
+/// How a message gets to its handler.
+#[derive(Clone, Copy, Debug)]
+enum Way {
+    Request,
+    Send,
+    InOrder,
+    Unreliable,
+    Relayed,
+}
+
+/// What a handler does before it blocks. After a wait, it runs in a task of its own.
+const BEFORE: [&str; 6] = ["nothing", "nothing", "yield", "sleep", "request", "wake"];
+
+/// Holds handlers until it is opened.
+struct Gate {
+    opened: OnceLock<()>,
+    /// Gets a permit for each handler that begins to block, and for each that ends.
+    steps: Semaphore,
+}
+
+/// Runs the day of a seed.
+pub(super) fn run(seed: u64, sink: Option<Sink>) -> Report {
+    use Way::{InOrder, Relayed, Request, Send, Unreliable};
+    let mut dice = Dice::new(seed);
+    let workers = dice.random_range(2..=4);
+    let draw = |_| {
+        let way = [Request, Send, InOrder, Unreliable, Relayed].choose(&mut *dice)?;
+        Some((*way, *BEFORE.choose(&mut *dice)?))
+    };
+    let blockers: Vec<_> = (1..workers).filter_map(draw).collect();
+    if let Some(mut sink) = sink {
+        sink(&format!("{workers} workers, blocked by {blockers:?}"));
+    }
+    let gate = Arc::new(Gate {
+        opened: OnceLock::new(),
+        steps: Semaphore::new(0),
+    });
+    let servers = Builder::new_multi_thread()
+        .worker_threads(workers)
+        .enable_all()
+        .build();
+    let clients = Builder::new_current_thread().enable_all().build();
+    let [servers, clients] = [servers, clients].map(|it| it.expect("a runtime starts"));
+    let node = |node_type| {
+        let echo = async |_: Context, waits: String| {
+            if !waits.is_empty() {
+                sleep(Duration::from_millis(1)).await;
+            }
+            Ok::<_, String>(())
+        };
+        Mesh::builder(node_type)
+            .request_timeout(HANG * 10)
+            .handle(ECHO, echo)
+    };
+    let server = node("server").state(gate.clone()).handle(BLOCKS, block);
+    let server = servers
+        .block_on(server.start())
+        .expect("loopback has a free port");
+    let client = node("client").seed(server.address());
+    let client = clients
+        .block_on(client.start())
+        .expect("loopback has a free port");
+    let checked = clients.block_on(check(&client, &blockers, &gate, &mut dice));
+    let _ = gate.opened.set(());
+    let mut report = Report {
+        seeds: 1,
+        ..Report::default()
+    };
+    if let Err(what) = checked {
+        expect_none(&mut report, seed, what, 1);
+    }
+    report
+}
+
+async fn block(context: Context, before: String) -> Result<(), RequestError> {
+    match &*before {
+        "yield" => tokio::task::yield_now().await,
+        "sleep" => sleep(Duration::from_millis(2)).await,
+        "request" => drop(context.mesh().request(ECHO, context.sender(), "").await?),
+        "wake" => {
+            sleep(Duration::from_millis(2)).await;
+            // A call that is given up wakes the driver, which is then the next task of this very thread.
+            let call = context.mesh().request(ECHO, context.sender(), "");
+            let _ = pin!(call.into_future()).poll(&mut task::Context::from_waker(Waker::noop()));
+        }
+        _ => {}
+    }
+    let gate = context.state::<Arc<Gate>>();
+    gate.steps.add_permits(1);
+    gate.opened.wait();
+    gate.steps.add_permits(1);
+    Ok(())
+}
+
+/// Blocks one worker after the other, and calls the server in between. Returns the promise that was broken.
+async fn check(
+    client: &Mesh,
+    blockers: &[(Way, &'static str)],
+    gate: &Gate,
+    dice: &mut Dice,
+) -> Result<(), &'static str> {
+    let server = expect("servers not found", client.wait_for("server")).await?;
+    let server = server.address();
+    let mut calls = Vec::new();
+    for (stream, &(way, before)) in blockers.iter().enumerate() {
+        // These mostly share a datagram with the message that blocks, and their handlers become tasks just before it.
+        let company = |_| client.request(ECHO, server, "waits").into_future();
+        let mut company: JoinSet<_> = (0..dice.random_range(0..4)).map(company).collect();
+        let mesh = client.clone();
+        calls.push(tokio::spawn(async move {
+            let send = || mesh.send(BLOCKS, server, before);
+            let delivered = match way {
+                Way::Request => mesh.request(BLOCKS, server, before).await.is_ok(),
+                Way::Send => send().await.is_ok(),
+                Way::InOrder => send().in_order(&stream.to_string()).await.is_ok(),
+                Way::Unreliable => mesh.usend(BLOCKS, server, before).await.is_ok(),
+                Way::Relayed => mesh
+                    .send_many(BLOCKS, [server], before, 1)
+                    .relayed()
+                    .await
+                    .is_complete(),
+            };
+            delivered.then_some(()).ok_or("blocked calls that failed")
+        }));
+        expect("handlers not begun", gate.steps.acquire())
+            .await?
+            .forget();
+        let all = async { while company.join_next().await.is_some() {} };
+        timeout(HANG, all)
+            .await
+            .or(Err("tasks held up by a blocked handler"))?;
+        for _ in 0..dice.random_range(1..20) {
+            sleep(dice.up_to(Duration::from_millis(20))).await;
+            expect(
+                "requests held up by a blocked handler",
+                client.request(ECHO, server, ""),
+            )
+            .await?;
+        }
+        if !client.is_node_online(server) {
+            return Err("nodes taken out by a blocked handler");
+        }
+    }
+    let _ = gate.opened.set(());
+    for call in calls {
+        expect("blocked handlers not ended", gate.steps.acquire())
+            .await?
+            .forget();
+        expect("blocked calls not ended", call).await??;
+    }
+    expect(
+        "requests unanswered afterwards",
+        client.request(ECHO, server, ""),
+    )
+    .await
+    .map(drop)
+}
+
+/// Waits for something that must succeed. `otherwise` names the broken promise.
+async fn expect<T, E>(
+    otherwise: &'static str,
+    work: impl IntoFuture<Output = Result<T, E>>,
+) -> Result<T, &'static str> {
+    timeout(HANG, work)
+        .await
+        .ok()
+        .and_then(Result::ok)
+        .ok_or(otherwise)
+}

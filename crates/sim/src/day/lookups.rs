@@ -1,0 +1,68 @@
+//! A name server that never answers. Its lookups must hold up neither the other seeds, nor the node's leave, nor the end
+//! of its process.
+
+use std::{
+    sync::{Arc, OnceLock, mpsc},
+    time::Duration,
+};
+
+use hobnob::{MeshBuilder, simulation::NameServer};
+use rand::RngExt;
+use tokio::runtime::Handle;
+
+use super::{dice::Dice, program::expect_none};
+use crate::{Cluster, model::Report};
+
+/// How soon a node must join through its other seed, and how soon it must leave.
+const WITHIN: Duration = Duration::from_secs(2);
+
+/// How much real time a thread may take to start.
+const HANG: Duration = Duration::from_secs(60);
+
+/// Blocks every lookup until the day is over.
+#[derive(Debug)]
+struct Silent {
+    /// For each lookup, whether it would keep its process.
+    lookups: mpsc::Sender<bool>,
+    is_over: OnceLock<()>,
+}
+
+impl NameServer for Silent {
+    fn ask(&self) {
+        // When `main` ends, its runtime waits for all its own threads, those of the blocking pool too.
+        let keeps_process = Handle::try_current().is_ok();
+        let _ = self.lookups.send(keeps_process);
+        if !keeps_process {
+            self.is_over.wait();
+        }
+    }
+}
+
+/// Starts a node with names among its seeds, and tells it to leave while they are looked up.
+pub(super) fn run(seed: u64, dice: &mut Dice, report: &mut Report) {
+    let (lookups, asked) = mpsc::channel();
+    let is_over = OnceLock::new();
+    let server = Arc::new(Silent { lookups, is_over });
+    let mut cluster = Cluster::new(seed);
+    cluster.set_name_server(server.clone());
+    cluster.node("gate", |_| async {});
+    let names = dice.random_range(1..4);
+    let named =
+        move |builder: MeshBuilder| builder.seeds((0..names).map(|it| format!("seed-{it}:7946")));
+    let node = cluster.node_with("server", named, |_| async {});
+    let mut expect = |what, count| expect_none(report, seed, what, count);
+
+    let has_joined = cluster.run_until(WITHIN, |cluster| !cluster.mesh(node).is_alone());
+    expect("seeds held up by a lookup", (!has_joined).into());
+    let keeping = (0..names).filter(|_| asked.recv_timeout(HANG) != Ok(false));
+    expect("lookups that keep the process", keeping.count());
+    cluster.run_for(dice.up_to(Duration::from_secs(30)));
+    let told = cluster.now();
+    cluster.shutdown(node);
+    expect(
+        "leaves held up by a lookup",
+        (cluster.now() > told + WITHIN).into(),
+    );
+    expect("lookups repeated while they hang", asked.try_iter().count());
+    let _ = server.is_over.set(());
+}

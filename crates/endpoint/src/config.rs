@@ -68,9 +68,6 @@ impl EndpointConfig {
         if !(DATAGRAM_BYTES_MIN..=DATAGRAM_BYTES_MAX).contains(&self.datagram_bytes) {
             return Err(ConfigError::DatagramBytes(self.datagram_bytes));
         }
-        if !(1..=PEERS_MAX).contains(&self.peers_max) {
-            return Err(ConfigError::PeersMax(self.peers_max));
-        }
         if self.addr.ip().is_unspecified() || self.addr.port() == 0 {
             return Err(ConfigError::Addr(self.addr));
         }
@@ -85,9 +82,6 @@ pub enum ConfigError {
     /// Out of range.
     #[error("datagram_bytes is {0}; it must be {DATAGRAM_BYTES_MIN} to {DATAGRAM_BYTES_MAX}")]
     DatagramBytes(usize),
-    /// Out of range.
-    #[error("peers_max is {0}; it must be 1 to {PEERS_MAX}")]
-    PeersMax(usize),
     /// No other node can reach this address.
     #[error("{0} is not an address other nodes can reach: give the one they should use")]
     Addr(SocketAddr),

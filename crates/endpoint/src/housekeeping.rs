@@ -20,13 +20,13 @@ const CROWDED_SIXTEENTHS: usize = 12;
 /// How long to wait before a crowded table is checked again, if it contained only few strangers.
 const ROOM_PAUSE: Duration = Duration::from_secs(1);
 
-/// The peers from which something has arrived since the last sweep, one bit for each slot.
+/// The peers from which something has arrived since the last sweep, by slot.
 #[derive(Debug)]
 pub(crate) struct Housekeeping {
     due: Instant,
     /// When to check a crowded table again that contained only few strangers.
     room_at: Option<Instant>,
-    heard: Vec<u64>,
+    heard: Vec<bool>,
 }
 
 impl Housekeeping {
@@ -43,21 +43,16 @@ impl Housekeeping {
     }
 
     pub(crate) fn heard(&mut self, peer: Peer) {
-        let (word, bit) = place(peer);
-        if self.heard.len() <= word {
-            self.heard.resize(word + 1, 0);
+        let slot = usize::from(peer.slot);
+        if self.heard.len() <= slot {
+            self.heard.resize(slot + 1, false);
         }
-        self.heard[word] |= bit;
+        self.heard[slot] = true;
     }
 
     fn was_heard(&self, peer: Peer) -> bool {
-        let (word, bit) = place(peer);
-        self.heard.get(word).is_some_and(|bits| bits & bit != 0)
+        self.heard.get(usize::from(peer.slot)) == Some(&true)
     }
-}
-
-fn place(peer: Peer) -> (usize, u64) {
-    (usize::from(peer.slot) / 64, 1 << (peer.slot % 64))
 }
 
 impl Endpoint {

@@ -52,11 +52,12 @@ impl Ground {
     }
 
     pub(crate) fn simulated(machine: &Machine) -> Self {
+        let names = machine.names.clone();
         Self {
             socket: Socket::Virtual(machine.socket.clone()),
-            bound: machine.address(),
+            bound: machine.socket.address,
             clock: Clock::of_simulation(machine.clock.clone()),
-            resolver: Resolver::Virtual(machine.names.clone()),
+            resolver: names.map_or(Resolver::System, Resolver::Virtual),
             seed: endpoint::seed(machine.seed),
             dice: machine.seed,
             generation: Generation(machine.generation),

@@ -29,6 +29,15 @@ pub struct Context {
 }
 
 impl Context {
+    pub(crate) fn new(mesh: &Mesh, sender: SocketAddr, command: u16) -> Self {
+        Self {
+            mesh: mesh.clone(),
+            sender,
+            command,
+            deadline: None,
+        }
+    }
+
     /// Returns the mesh that the message arrived on.
     pub const fn mesh(&self) -> &Mesh {
         &self.mesh

@@ -2,11 +2,12 @@
 //! tests use. Nothing here is a stable interface for other users.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
+    fmt::Debug,
     io,
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     sync::{
-        Arc, OnceLock,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -34,16 +35,10 @@ pub struct Machine {
     pub socket: Arc<VirtualSocket>,
     /// The seed of all its random numbers.
     pub seed: u64,
-    /// The world's name service.
-    pub names: Arc<Names>,
+    /// The world's name service. `None` stands for that of the system.
+    pub names: Option<Arc<dyn Names>>,
     /// The process's generation. It is higher than that of earlier processes at its address.
     pub generation: u64,
-}
-
-impl Machine {
-    pub(crate) fn address(&self) -> SocketAddr {
-        self.socket.address
-    }
 }
 
 /// The clock of a world: nanoseconds since the world began.
@@ -62,40 +57,13 @@ impl VirtualClock {
     }
 }
 
-/// The name service of a world: host names and their addresses.
-#[derive(Debug, Default)]
-pub struct Names {
-    hosts: Mutex<BTreeMap<String, Vec<IpAddr>>>,
-    /// Is asked for unknown names. Without it, their lookups fail at once.
-    pub server: OnceLock<Arc<dyn NameServer>>,
-}
+/// The name service of a world.
+pub trait Names: Debug + Send + Sync {
+    /// Returns the addresses of a name and port, if that takes no time. Otherwise [`ask`](Self::ask) is called.
+    fn look_up(&self, seed: &str) -> Option<io::Result<Vec<SocketAddr>>>;
 
-/// A name server that knows no names.
-pub trait NameServer: std::fmt::Debug + Send + Sync {
-    /// Blocks the thread for as long as a lookup takes, as the system's resolver does.
-    fn ask(&self);
-}
-
-impl Names {
-    /// Sets the hosts that a name stands for. An empty list removes the name.
-    pub fn set(&self, name: &str, hosts: Vec<IpAddr>) {
-        let mut names = self.hosts.lock();
-        if hosts.is_empty() {
-            names.remove(name);
-        } else {
-            names.insert(name.to_owned(), hosts);
-        }
-    }
-
-    /// Returns the addresses of a name and port.
-    pub(crate) fn look_up(&self, seed: &str) -> io::Result<Vec<SocketAddr>> {
-        let unknown = || io::Error::from(io::ErrorKind::NotFound);
-        let (name, port) = seed.rsplit_once(':').ok_or_else(unknown)?;
-        let port = port.parse().map_err(io::Error::other)?;
-        let names = self.hosts.lock();
-        let hosts = names.get(name).ok_or_else(unknown)?;
-        Ok(hosts.iter().map(|ip| SocketAddr::new(*ip, port)).collect())
-    }
+    /// Blocks the thread as the system's resolver does while its name server is silent.
+    fn ask(&self) -> io::Error;
 }
 
 /// A datagram, and the address it came from or goes to.
@@ -115,7 +83,7 @@ pub struct Room {
 /// A socket that is connected to a world's network.
 #[derive(Debug)]
 pub struct VirtualSocket {
-    address: SocketAddr,
+    pub(crate) address: SocketAddr,
     room: Room,
     buffers: Mutex<Buffers>,
     readable: Notify,

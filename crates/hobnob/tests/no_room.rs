@@ -25,7 +25,7 @@ async fn deadlines_pass_all_the_same() {
         clock: clock.clone(),
         socket: Arc::new(VirtualSocket::new(address, room)),
         seed: 1,
-        names: Arc::default(),
+        names: None,
         generation: 1,
     };
     let mesh = Mesh::builder("a").machine(machine).start().await.unwrap();

@@ -100,12 +100,7 @@ pub(crate) fn run(
     let handlers = &mesh.inner.handlers;
     // Handlers are only removed when the driver has ended. After that, no outcome reaches the core.
     let chain = handlers.chain(command)?;
-    let mut context = Context {
-        mesh: mesh.clone(),
-        sender,
-        command,
-        deadline: None,
-    };
+    let mut context = Context::new(mesh, sender, command);
     match event {
         Event::Request { deadline, .. } if deadline <= laps.since => {
             // The deadline passed while other handlers blocked the threads. The core drops the request by itself.

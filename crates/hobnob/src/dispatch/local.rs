@@ -6,10 +6,7 @@ use hobnob_endpoint::{
     messaging::{Call, CallKind},
     wire::{Command, StreamId},
 };
-use tokio::{
-    task::consume_budget,
-    time::{Instant, timeout_at},
-};
+use tokio::{task::consume_budget, time::timeout_at};
 
 use super::{
     chain,
@@ -47,7 +44,8 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     let chain = inner.handlers.chain(command);
     let chain = chain.ok_or(RequestError::NoHandler)?;
     let until = inner.clock.to_tokio(deadline);
-    let context = context(&mesh, command, Some(until));
+    let mut context = Context::new(&mesh, mesh.address(), command);
+    context.deadline = Some(until);
     let handling = async {
         let work = async { chain::run_until_answer(chain, context, payload).await };
         let answered = AtWork::begin(&mesh, command).run(work).await;
@@ -77,7 +75,8 @@ pub(crate) fn send(
     let handlers = &mesh.inner.handlers;
     let chain = handlers.chain(command).ok_or(RequestError::NoHandler)?;
     let place = handlers.local.take().ok_or(RequestError::Overloaded)?;
-    let work = chain::run_all(chain, 0, context(mesh, command, None), payload);
+    let context = Context::new(mesh, mesh.address(), command);
+    let work = chain::run_all(chain, 0, context, payload);
     if let Some(stream) = stream {
         let job = Job {
             command,
@@ -90,13 +89,4 @@ pub(crate) fn send(
     let at_work = AtWork::begin(mesh, command);
     tokio::spawn(at_work.run(work).map(|()| drop(place)));
     Ok(())
-}
-
-fn context(mesh: &Mesh, command: u16, deadline: Option<Instant>) -> Context {
-    Context {
-        mesh: mesh.clone(),
-        sender: mesh.address(),
-        command,
-        deadline,
-    }
 }

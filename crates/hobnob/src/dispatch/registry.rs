@@ -124,7 +124,7 @@ impl Handlers {
     pub(crate) fn dropped(&self) -> u64 {
         [&self.unreliable, &self.local, &self.after_answer]
             .into_iter()
-            .map(Places::refused)
+            .map(|places| places.refused.load(Ordering::Relaxed))
             .sum()
     }
 }
@@ -169,10 +169,6 @@ impl Places {
         }
         self.refused.fetch_add(1, Ordering::Relaxed);
         None
-    }
-
-    fn refused(&self) -> u64 {
-        self.refused.load(Ordering::Relaxed)
     }
 }
 

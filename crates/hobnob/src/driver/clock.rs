@@ -53,6 +53,8 @@ impl Clock {
     }
 
     pub(crate) fn now(&self) -> Instant {
+        #[cfg(test)]
+        super::inner::CLOCK_READ.with(|count| count.set(count.get() + 1));
         match self {
             Self::System { epoch, slept, .. } => {
                 Instant::from_duration(epoch.elapsed()) + asleep(slept)

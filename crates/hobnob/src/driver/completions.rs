@@ -4,6 +4,7 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use hobnob_endpoint::{messaging::Token, wire::Instant};
+use slab::Slab;
 
 use crate::{
     error::RequestError,
@@ -16,7 +17,6 @@ pub(crate) type Outcome = Result<Bytes, RequestError>;
 
 #[derive(Debug)]
 enum Slot {
-    Free { next: Option<u32> },
     Waiting(Waker, Option<Asked>),
     Done(Outcome),
 }
@@ -27,8 +27,9 @@ enum Slot {
 /// methods return all wakers, and the caller wakes or drops them once the table is unlocked.
 #[derive(Debug, Default)]
 pub(crate) struct Completions {
-    slots: Vec<(u32, Slot)>,
-    free: Option<u32>,
+    slots: Slab<(Token, Slot)>,
+    /// Counts the calls. It is the high half of a token, and tells the calls of one slot apart.
+    serial: u32,
     /// How many calls have begun since the last one ended.
     pub(super) begun: usize,
     closed: bool,
@@ -42,21 +43,11 @@ impl Completions {
         if self.closed {
             return None;
         }
-        let index = match self.free {
-            Some(index) => index,
-            None => {
-                let index = u32::try_from(self.slots.len()).ok()?;
-                self.slots.push((0, Slot::Free { next: None }));
-                index
-            }
-        };
-        let (epoch, slot) = self.slots.get_mut(index as usize)?;
-        if let Slot::Free { next } = slot {
-            self.free = *next;
-        }
-        *slot = Slot::Waiting(waker, asked);
+        self.serial = self.serial.wrapping_add(1);
+        let token = Token(u64::from(self.serial) << 32 | self.slots.vacant_key() as u64);
+        self.slots.insert((token, Slot::Waiting(waker, asked)));
         self.begun += 1;
-        Some(token(index, *epoch))
+        Some(token)
     }
 
     /// Returns the outcome once there is one, and frees the slot. Until then `waker` is the one to wake, and the
@@ -93,24 +84,20 @@ impl Completions {
         self.closed = true;
         let slots = self.slots.iter_mut();
         slots
-            .filter_map(|(_, slot)| finish(slot, Err(RequestError::Closed)))
+            .filter_map(|(_, (_, slot))| finish(slot, Err(RequestError::Closed)))
             .map(|(waker, _)| waker)
             .collect()
     }
 
     fn slot(&mut self, call: Token) -> Option<&mut Slot> {
-        let (index, epoch) = parts(call);
-        let (current, slot) = self.slots.get_mut(index as usize)?;
-        (*current == epoch && !matches!(slot, Slot::Free { .. })).then_some(slot)
+        let (token, slot) = self.slots.get_mut(slot(call))?;
+        (*token == call).then_some(slot)
     }
 
+    #[inline(always)]
     fn release(&mut self, call: Token) -> Option<Slot> {
         self.slot(call)?;
-        let (index, _) = parts(call);
-        let (epoch, slot) = self.slots.get_mut(index as usize)?;
-        *epoch = epoch.wrapping_add(1);
-        let next = self.free.replace(index);
-        Some(std::mem::replace(slot, Slot::Free { next }))
+        Some(self.slots.remove(slot(call)).1)
     }
 }
 
@@ -166,19 +153,9 @@ impl Ended {
     }
 }
 
-fn token(index: u32, epoch: u32) -> Token {
-    Token(u64::from(epoch) << 32 | u64::from(index))
-}
-
-/// Returns a call's slot in the table.
-pub(super) const fn slot(call: Token) -> usize {
-    parts(call).0 as usize
-}
-
-/// Returns a call's slot, and the epoch that tells the calls of one slot apart.
-const fn parts(Token(token): Token) -> (u32, u32) {
-    #[allow(clippy::cast_possible_truncation, reason = "the low half is meant")]
-    (token as u32, (token >> 32) as u32)
+/// Returns a call's slot in the table: the low half of its token.
+pub(super) const fn slot(Token(token): Token) -> usize {
+    (token & 0xffff_ffff) as usize
 }
 
 #[cfg(test)]

@@ -35,6 +35,8 @@ struct Apart<T>(T);
 thread_local! {
     /// How often this thread has locked a core.
     pub(crate) static CORE_LOCKED: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
+    /// How often it has read a node's clock.
+    pub(crate) static CLOCK_READ: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
 /// A node, as its driver and all its [`Mesh`](crate::Mesh) handles use it.
@@ -45,7 +47,8 @@ pub(crate) struct Inner {
     calls: Apart<Mutex<Completions>>,
     sender: Apart<Mutex<Sender>>,
     socket: ArcSwapOption<Socket>,
-    send_errors: Arc<AtomicU64>,
+    /// Datagrams that the kernel refused, except for lack of room or because of their size.
+    send_errors: AtomicU64,
     pub(crate) clock: Clock,
     pub(crate) settings: Settings,
     pub(crate) snapshot: ArcSwap<Snapshot>,
@@ -92,15 +95,13 @@ impl Inner {
     ) -> Self {
         let mut core = Core::new(endpoint);
         let snapshot = core.snapshot();
-        let send_errors = Arc::new(AtomicU64::new(0));
-        let sender = Sender::new(socket.clone(), send_errors.clone());
         Self {
             core: Apart(Mutex::new(core)),
             submissions: Apart(Submissions::new()),
             calls: Apart::default(),
-            sender: Apart(Mutex::new(sender)),
+            sender: Apart(Mutex::new(Sender::new(socket.clone()))),
             socket: ArcSwapOption::new(Some(socket)),
-            send_errors,
+            send_errors: AtomicU64::new(0),
             clock,
             snapshot: ArcSwap::from_pointee(snapshot),
             dice: Arc::new(Dice::new(settings.seed)),
@@ -175,6 +176,10 @@ impl Inner {
         };
         let tasks = drivers + usize::from(greeting != NEVER);
         (Instant::from_nanos(armed.min(greeting)), tasks)
+    }
+
+    pub(super) fn count_send_error(&self) {
+        self.send_errors.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(crate) fn send_errors(&self) -> u64 {

@@ -1,14 +1,6 @@
 //! The sending side. It takes submissions to the core, and the core's datagrams to the socket.
 
-use std::{
-    collections::VecDeque,
-    io,
-    net::SocketAddr,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
-};
+use std::{collections::VecDeque, io, net::SocketAddr, sync::Arc};
 
 use hobnob_endpoint::wire::{Instant, Transmit, limits::DATAGRAM_BYTES_MIN};
 use rustix::io::Errno;
@@ -41,19 +33,16 @@ pub(crate) struct Sender {
     start: usize,
     /// Datagrams that the kernel refused because of their size: the destination and the number of bytes.
     refused: Vec<(SocketAddr, usize)>,
-    errors: Arc<AtomicU64>,
 }
 
 impl Sender {
-    /// `errors` counts the datagrams that the kernel refuses, except for lack of room or because of their size.
-    pub(crate) fn new(socket: Arc<Socket>, errors: Arc<AtomicU64>) -> Self {
+    pub(crate) fn new(socket: Arc<Socket>) -> Self {
         Self {
             socket: Some(socket),
             buffer: vec![0; 2 * TRANSMIT_BYTES],
             transmits: VecDeque::new(),
             start: 0,
             refused: Vec::new(),
-            errors,
         }
     }
 
@@ -80,7 +69,7 @@ impl Sender {
         look(&core);
         core.take_ended(ended);
         drop(core);
-        match self.send() {
+        match self.send(inner) {
             Visit::Done if has_more => Visit::More,
             visit => visit,
         }
@@ -109,7 +98,7 @@ impl Sender {
         true
     }
 
-    fn send(&mut self) -> Visit {
+    fn send(&mut self, inner: &Inner) -> Visit {
         let Some(socket) = &self.socket else {
             return Visit::Done;
         };
@@ -134,9 +123,7 @@ impl Sender {
                 }
                 // An unreachable peer or an interface that went down is the same as loss: reliable messages are sent
                 // again, and membership finds out which nodes are gone.
-                Err(_) => {
-                    self.errors.fetch_add(1, Ordering::Relaxed);
-                }
+                Err(_) => inner.count_send_error(),
                 Ok(()) => {}
             }
             self.start = end;

@@ -22,7 +22,7 @@ pub(crate) enum Resolver {
     /// The operating system.
     System,
     /// A simulated world.
-    Virtual(Arc<Names>),
+    Virtual(Arc<dyn Names>),
     #[cfg(test)]
     Fake(Box<dyn Fn(&str) -> Lookup + Send + Sync>),
 }
@@ -37,11 +37,9 @@ impl Resolver {
                 let seed = seed.to_owned();
                 blocking(move || Ok(seed.to_socket_addrs()?.collect()))
             }
-            Self::Virtual(names) => match (names.look_up(seed), names.server.get().cloned()) {
-                (found @ Err(_), Some(server)) => {
-                    blocking(move || found.inspect_err(|_| server.ask()))
-                }
-                (found, _) => Box::pin(ready(found)),
+            Self::Virtual(names) => match (names.look_up(seed), names.clone()) {
+                (Some(found), _) => Box::pin(ready(found)),
+                (None, names) => blocking(move || Err(names.ask())),
             },
             #[cfg(test)]
             Self::Fake(look_up) => look_up(seed),

@@ -13,7 +13,10 @@ use tokio::time::{self, sleep};
 use super::*;
 use crate::{
     Context, Mesh,
-    driver::{Socket, inner::CORE_LOCKED},
+    driver::{
+        Socket,
+        inner::{CLOCK_READ, CORE_LOCKED},
+    },
     simulation::{Datagram, Machine, Room, VirtualClock, VirtualSocket},
 };
 
@@ -35,7 +38,7 @@ async fn node(clock: &Arc<VirtualClock>, host: u8) -> (Mesh, Arc<VirtualSocket>)
         clock: clock.clone(),
         socket: socket.clone(),
         seed: host.into(),
-        names: Arc::default(),
+        names: None,
         generation: 1,
     };
     let mesh = Mesh::builder("a").machine(machine).start().await.unwrap();
@@ -102,7 +105,7 @@ async fn a_round_trip_lasts_as_long_as_it_did() {
 
 /// Callers wait for the core's lock while the driver has it.
 #[tokio::test(start_paused = true)]
-async fn a_round_locks_the_core_twice() {
+async fn a_round_locks_the_core_twice_and_reads_the_clock_once() {
     let clock = Arc::new(VirtualClock::default());
     let (a, wire_a) = node(&clock, 1).await;
     let (b, wire_b) = node(&clock, 2).await;
@@ -115,23 +118,36 @@ async fn a_round_locks_the_core_twice() {
             clock.advance_to(Instant::from_duration(started.elapsed()));
         }
     });
-    let mut locked = 0;
+    let round = async || {
+        let before = (CORE_LOCKED.get(), CLOCK_READ.get());
+        sleep(TICK).await;
+        (CORE_LOCKED.get() - before.0, CLOCK_READ.get() - before.1)
+    };
+    let (mut handling, mut answered) = Default::default();
     // The first request has to wait for a session.
     for _ in 0..2 {
         let request = tokio::spawn(a.request(COMMAND, b.address(), "").into_future());
         while !request.is_finished() {
             for (_, datagram) in arrived(&wire_a).await {
                 wire_b.deliver(a.address(), datagram);
-                let before = CORE_LOCKED.get();
-                sleep(TICK).await;
-                locked = CORE_LOCKED.get() - before;
+                let handled = || b.stats().get("messages_received_total");
+                let (before, counts) = (handled(), round().await);
+                if handled() > before {
+                    handling = counts;
+                }
             }
             for (_, datagram) in arrived(&wire_b).await {
+                let was_open = !request.is_finished();
                 wire_a.deliver(b.address(), datagram);
+                let counts = round().await;
+                if was_open {
+                    answered = counts;
+                }
             }
         }
     }
-    assert_eq!(locked, 2);
+    assert_eq!(answered, (2, 1));
+    assert_eq!(handling, (2, 1 + 2), "two readings time the handler");
 }
 
 /// Two requests wait for a session, and come in one datagram. The first one's handler holds its thread for longer than

@@ -21,5 +21,5 @@ fn places_are_limited_and_come_back() {
     assert!(places.take().is_none());
     drop(taken);
     assert!(places.take().is_some());
-    assert_eq!(places.refused(), 1);
+    assert_eq!(places.refused.load(Ordering::Relaxed), 1);
 }

@@ -2,6 +2,7 @@
 
 mod faults;
 mod member;
+mod names;
 mod process;
 mod time;
 
@@ -15,13 +16,14 @@ use std::{
 
 use hobnob::{
     Mesh, MeshBuilder,
-    simulation::{Machine, NameServer, Names, Room, VirtualClock, VirtualSocket},
+    simulation::{Machine, Names, Room, VirtualClock, VirtualSocket},
 };
 use hobnob_endpoint::wire::Instant;
 use rand::{RngExt, SeedableRng, rngs::ChaCha8Rng};
 
 pub use member::Outcome;
 use member::{Member, SetUp};
+use names::Hosts;
 use process::Process;
 pub use time::Task;
 use time::assert_outside_of_runtimes;
@@ -59,7 +61,9 @@ pub struct Cluster {
     network: Network,
     members: Vec<Member>,
     generations: Generations,
-    names: Arc<Names>,
+    hosts: Arc<Hosts>,
+    /// What processes ask for names: `hosts`, unless it was replaced.
+    names: Arc<dyn Names>,
     finds_itself: bool,
     steps_at_once: u32,
 }
@@ -69,6 +73,7 @@ impl Cluster {
     pub fn new(seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let network = ChaCha8Rng::seed_from_u64(rng.random());
+        let hosts = Arc::new(Hosts::default());
         Self {
             seed,
             rng,
@@ -76,7 +81,8 @@ impl Cluster {
             network: Network::new(Conditions::LAN, network),
             members: Vec::new(),
             generations: Generations::default(),
-            names: Arc::default(),
+            names: hosts.clone(),
+            hosts,
             finds_itself: true,
             steps_at_once: 0,
         }
@@ -91,12 +97,12 @@ impl Cluster {
     /// Sets the hosts that a name stands for, for seeds such as `rooms:7946`. An empty list removes the name. A new
     /// cluster has no names.
     pub fn set_name(&self, name: &str, hosts: impl IntoIterator<Item = IpAddr>) {
-        self.names.set(name, hosts.into_iter().collect());
+        self.hosts.set(name, hosts.into_iter().collect());
     }
 
-    /// Sets the server that is asked for unknown names. Only the first call has an effect.
-    pub(crate) fn set_name_server(&self, server: Arc<dyn NameServer>) {
-        let _ = self.names.server.set(server);
+    /// Replaces the name service for processes that start from now on.
+    pub(crate) fn set_name_server(&mut self, server: Arc<dyn Names>) {
+        self.names = server;
     }
 
     /// Starts a node of a type. `set_up` is what its program would do with the mesh: it registers handlers, and may run
@@ -246,7 +252,7 @@ impl Cluster {
             clock: self.clock.clone(),
             socket: Arc::new(VirtualSocket::new(address, room)),
             seed: self.rng.random(),
-            names: self.names.clone(),
+            names: Some(self.names.clone()),
             generation,
         };
         let builder = Mesh::builder(self.member(node).node_type.as_str());

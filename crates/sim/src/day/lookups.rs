@@ -2,11 +2,13 @@
 //! of its process.
 
 use std::{
+    io,
+    net::SocketAddr,
     sync::{Arc, OnceLock, mpsc},
     time::Duration,
 };
 
-use hobnob::{MeshBuilder, simulation::NameServer};
+use hobnob::{MeshBuilder, simulation::Names};
 use rand::RngExt;
 use tokio::runtime::Handle;
 
@@ -27,14 +29,19 @@ struct Silent {
     is_over: OnceLock<()>,
 }
 
-impl NameServer for Silent {
-    fn ask(&self) {
+impl Names for Silent {
+    fn look_up(&self, _: &str) -> Option<io::Result<Vec<SocketAddr>>> {
+        None
+    }
+
+    fn ask(&self) -> io::Error {
         // When `main` ends, its runtime waits for all its own threads, those of the blocking pool too.
         let keeps_process = Handle::try_current().is_ok();
         let _ = self.lookups.send(keeps_process);
         if !keeps_process {
             self.is_over.wait();
         }
+        io::ErrorKind::TimedOut.into()
     }
 }
 

@@ -9,7 +9,7 @@ use std::{
 
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
-use tokio::{task::JoinSet, time::sleep_until};
+use tokio::{task::JoinSet, time::{sleep, sleep_until}};
 
 use crate::{Result, process::cpu_time};
 
@@ -72,6 +72,7 @@ pub(crate) async fn measure<C: Caller>(
 ) -> Result<Sample> {
     let log = Arc::new(Mutex::new(Log::new()?));
     let callers = call_once(callers, &log).await?;
+    wait_for_rest(server).await?;
     let window = Window::after_warm_up(length);
     let mut tasks = JoinSet::new();
     for caller in callers {
@@ -83,6 +84,21 @@ pub(crate) async fn measure<C: Caller>(
     }
     let log = log.lock().unwrap_or_else(PoisonError::into_inner);
     log.sample(length, cpu)
+}
+
+/// Waits until the server uses no more than a tenth of a core. The nodes of a new cluster shake hands with each other for
+/// about a second, which is no cost of their messages.
+async fn wait_for_rest(server: u32) -> Result<()> {
+    const LOOK: Duration = Duration::from_millis(100);
+    const LOOKS_MAX: u32 = 50;
+    for _ in 0..LOOKS_MAX {
+        let before = cpu_time(server)?;
+        sleep(LOOK).await;
+        if cpu_time(server)?.saturating_sub(before) <= LOOK / 10 {
+            break;
+        }
+    }
+    Ok(())
 }
 
 async fn call_once<C: Caller>(callers: Vec<C>, log: &Mutex<Log>) -> Result<Vec<C>> {

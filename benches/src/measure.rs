@@ -9,7 +9,10 @@ use std::{
 
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
-use tokio::{task::JoinSet, time::{sleep, sleep_until}};
+use tokio::{
+    task::JoinSet,
+    time::{sleep, sleep_until},
+};
 
 use crate::{Result, process::cpu_time};
 

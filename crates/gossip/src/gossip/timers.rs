@@ -95,7 +95,7 @@ impl Gossip {
 
     /// Does everything that is due. An early call changes nothing, a late one only delays things.
     pub fn handle_timeout(&mut self, now: Instant) {
-        let late = self.detector.forgive_standstill(now);
+        let late = self.detector.forgive_standstill(now.max(self.now));
         self.directory.postpone(late);
         let now = self.advance(now);
         if late >= self.config.probe_period {

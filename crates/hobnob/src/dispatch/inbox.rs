@@ -200,7 +200,7 @@ fn run_request(
     if let Some(answered) = (&mut work).now_or_never() {
         laps.end(command);
         answered.count_error(mesh, command);
-        laps.has_spawned |= answered.rest.is_some();
+        laps.keeps_task |= answered.rest.is_some();
         run_rest(mesh, command, answered.rest);
         return Some(answered.handled);
     }

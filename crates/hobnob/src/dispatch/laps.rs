@@ -10,8 +10,8 @@ pub(crate) struct Laps<'a> {
     pub(super) mesh: &'a Mesh,
     /// When the current handlers began.
     pub(crate) since: Instant,
-    /// Whether handlers were moved to a task since this was last cleared.
-    pub(crate) has_spawned: bool,
+    /// Whether a task was woken or started that waits for this very thread.
+    pub(crate) keeps_task: bool,
 }
 
 impl<'a> Laps<'a> {
@@ -20,7 +20,7 @@ impl<'a> Laps<'a> {
         Self {
             mesh,
             since,
-            has_spawned: false,
+            keeps_task: false,
         }
     }
 
@@ -36,7 +36,7 @@ impl<'a> Laps<'a> {
 
     /// Moves the current handlers to a task, because they wait for something.
     pub(super) fn move_to_task(&mut self, command: u16) -> AtWork {
-        self.has_spawned = true;
+        self.keeps_task = true;
         let mut at_work = AtWork::begin(self.mesh, command);
         std::mem::swap(&mut self.since, &mut at_work.since);
         at_work

@@ -45,7 +45,7 @@ impl Driver {
             left -= usize::from(core.endpoint.handle_datagram(now, path, datagram));
         }
         let is_read = !self.has_more && self.datagrams.is_empty();
-        let is_due = armed <= before && core.poll_timeout().is_some_and(|at| at <= before);
+        let is_due = core.poll_timeout().is_some_and(|at| at <= before);
         if is_due && !is_read && self.rounds_overdue < ROUNDS_OVERDUE_MAX {
             self.rounds_overdue += u32::from(self.datagrams.is_empty());
         } else {
@@ -61,6 +61,7 @@ impl Driver {
             self.sort_message(&mut core, now, message);
         }
         while let Some(event) = core.endpoint.poll_event() {
+            self.keeps_task = true;
             self.sort(&mut core, now, event);
         }
         core.take_ended(&mut self.ended);
@@ -149,6 +150,7 @@ impl Driver {
                 return self.inbox.push(me, message);
             }
             Event::Writable { .. } => {
+                self.keeps_task = true;
                 core.retry_parked(now);
                 return self.inner.writable.notify_waiters();
             }

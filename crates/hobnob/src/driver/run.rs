@@ -106,6 +106,8 @@ pub(super) struct Driver {
 pub(super) async fn drive(mut driver: Box<Driver>) {
     let (inner, mesh) = (driver.inner.clone(), driver.mesh.clone());
     let running = driver.running.clone();
+    let waker = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
+    *inner.standby.waker.lock() = Some(waker);
     let closed = inner.closed.wait();
     tokio::pin!(closed);
     let sleep = tokio::time::sleep(Duration::ZERO);
@@ -118,6 +120,10 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
     driver.send(sleep.as_mut());
     while !inner.is_closed() {
         inner.submissions().begin_as_driver();
+        if driver.is_alarm_due() {
+            // Timers get a fresh reading, so that they see how long the process has stood still.
+            driver.now = inner.clock.now();
+        }
         driver.receive().await;
         woken += driver.take_in();
         driver.keeps_task |= woken > 0;
@@ -211,14 +217,18 @@ impl Driver {
         }
     }
 
+    fn is_alarm_due(&self) -> bool {
+        self.now.as_nanos() >= self.inner.armed.load(Ordering::Acquire)
+    }
+
     /// Reads a batch from the socket, once the core has taken in the last one.
     async fn receive(&mut self) {
         if !self.datagrams.is_empty() {
             return;
         }
         let mut batch = self.socket.receive(&mut self.blocks);
-        let is_alarm_due = self.now.as_nanos() >= self.inner.armed.load(Ordering::Acquire);
-        if (is_alarm_due || self.has_more) && matches!(batch, Ok(batch) if batch.received == 0) {
+        let is_empty = matches!(batch, Ok(batch) if batch.received == 0);
+        if is_empty && (self.has_more || self.is_alarm_due()) {
             // After a pause, or while its threads are busy, the runtime does not know yet that the socket has datagrams.
             batch = self.socket.receive_unannounced(&mut self.blocks);
         }
@@ -272,7 +282,7 @@ impl Driver {
         if let Some(at) = alarm {
             sleep.as_mut().reset(inner.clock.to_tokio(at));
         }
-        inner.tell(now, &mut self.ended);
+        self.keeps_task |= inner.tell(now, &mut self.ended) > 0;
         (visit, has_events)
     }
 }

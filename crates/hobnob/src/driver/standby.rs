@@ -12,8 +12,10 @@
 
 use std::{
     future::poll_fn,
+    panic::{AssertUnwindSafe, resume_unwind},
     pin::pin,
     sync::atomic::{AtomicU64, Ordering},
+    task::Waker,
     time::{Duration, Instant},
 };
 
@@ -44,10 +46,12 @@ pub(crate) struct Standby {
     driver: Mutex<Option<Box<Driver>>>,
     /// The driver's loop. Only tasks keep it, so that it ends with their runtime.
     driving: Mutex<Option<WeakShared<BoxFuture<'static, ()>>>>,
+    /// Wakes all tasks that poll the loop.
+    pub(super) waker: Mutex<Option<Waker>>,
     /// Handlers that have not returned, and have lost the driver or run in a task. There are about as many as threads at
     /// most.
     blocked: Mutex<Vec<Blocked>>,
-    /// Counts the handlers that have run in tasks.
+    /// Counts the calls of [`watched`](Self::watched).
     tasks: AtomicU64,
 }
 
@@ -68,16 +72,23 @@ impl Standby {
         driving
     }
 
-    /// Returns the driver's loop for one more task to poll, if a handler has not returned for `time`.
-    pub(super) fn needs_help(&self, time: Duration) -> Option<Shared<BoxFuture<'static, ()>>> {
-        let since = self.blocked.lock().first()?.since;
-        (since.elapsed() >= time).then(|| self.driving.lock().as_ref()?.upgrade())?
+    /// Polls the driver's loop for some time, beside the task that runs it.
+    pub(super) async fn help(&self, time: Duration) -> Option<()> {
+        let driving = self.driving.lock().as_ref()?.upgrade()?;
+        let _ = tokio::time::timeout(time, driving).await;
+        // If the loop was woken during the last poll, the other tasks have left it to this one.
+        self.waker.lock().clone().map(Waker::wake)
+    }
+
+    /// Returns since when the oldest handler runs that is not on the driver's task.
+    pub(super) fn running_since(&self) -> Option<Instant> {
+        self.blocked.lock().first().map(|it| it.since)
     }
 
     /// Runs handlers outside of the driver's task, and lets [`watch`] see whether they block.
     pub(crate) async fn watched<T>(&self, command: u16, work: impl Future<Output = T>) -> T {
         let number = !self.tasks.fetch_add(1, Ordering::Relaxed);
-        let mut work = pin!(work);
+        let mut work = pin!(AssertUnwindSafe(work).catch_unwind());
         let poll = poll_fn(|cx| {
             let since = self.note_running(number, Some(command));
             watch::wake();
@@ -85,7 +96,7 @@ impl Standby {
             self.note_returned(number, since.elapsed());
             polled
         });
-        poll.await
+        poll.await.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
     fn note_running(&self, number: u64, command: Option<u16>) -> Instant {
@@ -125,21 +136,13 @@ impl Standby {
         }
     }
 
-    /// Logs the handlers that have blocked for long. Returns whether any handler has not returned.
-    pub(super) fn log_stuck(&self, now: Instant) -> bool {
+    /// Returns a handler that has blocked for long, once: its command and the time.
+    pub(super) fn next_stuck(&self, now: Instant) -> Option<(Option<u16>, Duration)> {
         let mut blocked = self.blocked.lock();
-        for handler in blocked.iter_mut().filter(|it| !it.is_logged) {
-            let blocked = now.saturating_duration_since(handler.since);
-            if blocked >= STUCK_FROM {
-                handler.is_logged = true;
-                tracing::warn!(
-                    command = handler.command,
-                    ?blocked,
-                    "a handler blocks its thread and has not returned"
-                );
-            }
-        }
-        !blocked.is_empty()
+        let handler = blocked.iter_mut().find(|it| !it.is_logged)?;
+        let time = now.saturating_duration_since(handler.since);
+        handler.is_logged = time >= STUCK_FROM;
+        handler.is_logged.then_some((handler.command, time))
     }
 }
 
@@ -162,9 +165,9 @@ pub(super) fn dispatch(
     *inner.standby.driver.lock() = Some(driver);
     watch::wake();
     let mut laps = Laps::begin(mesh);
-    laps.has_spawned = keeps_task;
+    laps.keeps_task = keeps_task;
     loop {
-        if std::mem::take(&mut laps.has_spawned) {
+        if std::mem::take(&mut laps.keeps_task) {
             // tokio keeps the task that a worker has woken last for that worker alone (the LIFO slot). An empty task
             // takes its place, so that other workers can run it if the next handler blocks.
             tokio::spawn(async {});
@@ -184,7 +187,7 @@ pub(super) fn dispatch(
         };
         driver.inbox.file(outcome);
         driver.now = laps.since;
-        driver.keeps_task = laps.has_spawned;
+        driver.keeps_task = laps.keeps_task;
         match (number + 1 < end).then(|| driver.inbox.next()).flatten() {
             Some(message) => next = message,
             None => return standby.take(),

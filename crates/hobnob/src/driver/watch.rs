@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tokio::{runtime::Handle, time::timeout};
+use tokio::runtime::Handle;
 
 use super::inner::Inner;
 use crate::lock::Mutex;
@@ -18,6 +18,10 @@ use crate::lock::Mutex;
 /// Pause between two looks. If the driver still runs handlers of the same round at the second look, another task takes
 /// it: either one handler blocks, or all of them together take too long.
 const PAUSE: Duration = Duration::from_millis(20);
+
+/// Drivers get help if a handler in a task has run for this long without waiting. The time is short because a driver may
+/// stand behind hundreds of such handlers.
+const HELPED_FROM: Duration = Duration::from_millis(1);
 
 /// How many looks must find no handler running before the thread sleeps.
 const IDLE_LOOKS: u32 = 50;
@@ -89,27 +93,34 @@ fn look_again_and_again() {
 
 /// Looks at all nodes. Returns whether any handlers run on a driver or block a thread.
 fn look() -> bool {
-    let mut any = false;
-    NODES.lock().retain_mut(|node| {
+    let mut nodes = NODES.lock();
+    // The handler of one node can hold up the driver of another one on the same runtime.
+    let running_since = |node: &Node| node.inner.upgrade()?.standby.running_since();
+    let oldest = nodes.iter().filter_map(running_since).min();
+    let needs_help = oldest.is_some_and(|since| since.elapsed() >= HELPED_FROM);
+    nodes.retain_mut(|node| {
         let Some(inner) = node.inner.upgrade() else {
             return false;
         };
+        if let Some((command, blocked)) = inner.standby.next_stuck(Instant::now()) {
+            tracing::warn!(
+                command,
+                ?blocked,
+                "a handler blocks its thread and has not returned"
+            );
+        }
         let (round, driver) = inner.standby.look(node.seen);
         if let Some(driver) = driver {
             node.runtime.spawn(inner.standby.drive(driver));
-        } else if Arc::strong_count(&node.helper) == 1
-            && let Some(driving) = inner.standby.needs_help(PAUSE)
-        {
+        } else if needs_help && Arc::strong_count(&node.helper) == 1 {
             let waits = node.helper.clone();
-            node.runtime.spawn(async {
+            node.runtime.spawn(async move {
                 drop(waits);
-                timeout(PAUSE, driving).await
+                inner.standby.help(PAUSE).await
             });
         }
         node.seen = round;
-        any |= round.is_some();
-        any |= inner.standby.log_stuck(Instant::now());
         true
     });
-    any
+    oldest.is_some() || nodes.iter().any(|node| node.seen.is_some())
 }

@@ -12,8 +12,10 @@ fn a_handler_that_does_not_return_is_logged_once() {
         since,
         is_logged: false,
     });
-    assert!(standby.log_stuck(since + STUCK_FROM / 2), "not yet");
-    assert!(!standby.blocked.lock()[0].is_logged);
-    assert!(standby.log_stuck(since + STUCK_FROM), "it is still watched");
-    assert!(standby.blocked.lock()[0].is_logged);
+    assert_eq!(standby.next_stuck(since + STUCK_FROM / 2), None);
+    assert_eq!(
+        standby.next_stuck(since + STUCK_FROM),
+        Some((Some(7), STUCK_FROM))
+    );
+    assert_eq!(standby.next_stuck(since + STUCK_FROM * 2), None);
 }

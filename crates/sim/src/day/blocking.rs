@@ -2,7 +2,7 @@
 //!
 //! A blocked thread cannot be simulated, so these days use real threads and loopback. The seed decides how many workers
 //! there are, how each message comes and where its handler blocks, but not how the threads interleave. Handlers block
-//! until the checks are done, so no check depends on the speed of the machine.
+//! until the checks are done, so a slow machine only makes the day longer.
 
 use std::{
     pin::pin,
@@ -28,6 +28,9 @@ const ECHO: u16 = 201;
 
 /// After this time, something that takes milliseconds counts as something that never happens.
 const HANG: Duration = Duration::from_secs(20);
+
+/// After this time a node that answers no probes has failed.
+const DETECTION: Duration = Duration::from_secs(8);
 
 /// How a message gets to its handler.
 #[derive(Clone, Copy, Debug)]
@@ -91,7 +94,10 @@ pub(super) fn run(seed: u64, sink: Option<Sink>) -> Report {
     let client = clients
         .block_on(client.start())
         .expect("loopback has a free port");
-    let checked = clients.block_on(check(&client, &blockers, &gate, &mut dice));
+    // In a task, so that the gate opens after a panic too. Otherwise the runtime would wait for its workers for ever.
+    let held = gate.clone();
+    let checked = clients.spawn(async move { check(&client, &blockers, &held, &mut dice).await });
+    let checked = clients.block_on(checked).unwrap_or(Err("panics"));
     let _ = gate.opened.set(());
     let mut report = Report {
         seeds: 1,
@@ -136,7 +142,7 @@ async fn check(
     for (stream, &(way, before)) in blockers.iter().enumerate() {
         // These mostly share a datagram with the message that blocks, and their handlers become tasks just before it.
         let company = |_| client.request(ECHO, server, "waits").into_future();
-        let mut company: JoinSet<_> = (0..dice.random_range(0..4)).map(company).collect();
+        let company: JoinSet<_> = (0..dice.random_range(0..4)).map(company).collect();
         let mesh = client.clone();
         calls.push(tokio::spawn(async move {
             let send = || mesh.send(BLOCKS, server, before);
@@ -156,10 +162,14 @@ async fn check(
         expect("handlers not begun", gate.steps.acquire())
             .await?
             .forget();
-        let all = async { while company.join_next().await.is_some() {} };
-        timeout(HANG, all)
-            .await
-            .or(Err("tasks held up by a blocked handler"))?;
+        let all = async {
+            company
+                .join_all()
+                .await
+                .into_iter()
+                .collect::<Result<Vec<_>, _>>()
+        };
+        expect("tasks held up by a blocked handler", all).await?;
         for _ in 0..dice.random_range(1..20) {
             sleep(dice.up_to(Duration::from_millis(20))).await;
             expect(
@@ -168,9 +178,12 @@ async fn check(
             )
             .await?;
         }
-        if !client.is_node_online(server) {
-            return Err("nodes taken out by a blocked handler");
-        }
+    }
+    if dice.chance(0.05) {
+        sleep(DETECTION).await;
+    }
+    if !client.is_node_online(server) {
+        return Err("nodes taken out by a blocked handler");
     }
     let _ = gate.opened.set(());
     for call in calls {
@@ -179,12 +192,13 @@ async fn check(
             .forget();
         expect("blocked calls not ended", call).await??;
     }
-    expect(
-        "requests unanswered afterwards",
-        client.request(ECHO, server, ""),
-    )
-    .await
-    .map(drop)
+    // These go on until the driver has no more help.
+    for _ in 0..30 {
+        sleep(Duration::from_millis(1)).await;
+        let request = client.request(ECHO, server, "");
+        expect("requests unanswered afterwards", request).await?;
+    }
+    Ok(())
 }
 
 /// Waits for something that must succeed. `otherwise` names the broken promise.

@@ -33,10 +33,7 @@ impl<E> Report<E> {
 
     /// Returns how many deliveries succeeded.
     pub fn delivered(&self) -> usize {
-        self.results
-            .iter()
-            .filter(|(_, result)| result.is_ok())
-            .count()
+        self.results.len() - self.failures().count()
     }
 
     /// Returns the nodes whose delivery failed, and why.
@@ -228,15 +225,9 @@ impl Addressees {
     /// Turns one result for each of [`each`](Self::each) into a report on all targets, in the order in which they were
     /// named.
     pub(super) fn report<E: Clone>(&self, results: &[Result<(), E>]) -> Report<E> {
-        let told = self
-            .named
-            .iter()
-            .filter_map(|&place| {
-                Some((self.each.get(place)?.address(), results.get(place)?.clone()))
-            })
-            .collect::<Vec<_>>();
-        debug_assert!(told.len() == self.named.len(), "one result for each");
-        Report { results: told }
+        let result = |&place: &usize| (self.each[place].address(), results[place].clone());
+        let results = self.named.iter().map(result).collect();
+        Report { results }
     }
 
     /// Reports the same result for all targets.

@@ -83,6 +83,7 @@ mod sessions;
 mod stats;
 mod suite;
 mod table;
+mod timers;
 mod window;
 
 pub use config::{ConfigError, SessionConfig};

@@ -26,7 +26,10 @@ impl Plaintext {
         write: impl FnOnce(&mut [u8]) -> bool,
     ) -> Option<Bytes> {
         let has_room = |block: &BytesMut| block.capacity() >= len;
-        if !self.blocks.front().is_some_and(has_room) {
+        // A block that is free starts over, because its first bytes are still in the processor's cache.
+        let fits =
+            |block: &mut BytesMut| block.try_reclaim(PLAINTEXT_BLOCK_BYTES) || has_room(block);
+        if !self.blocks.front_mut().is_some_and(fits) {
             self.turn();
         }
         let Some(block) = self.blocks.front_mut().filter(|block| has_room(block)) else {

@@ -23,6 +23,7 @@ use crate::{
     stats::Stats,
     suite::{Seed, Suite},
     table::{Table, Tenant},
+    timers::Timers,
 };
 
 /// The sessions of one node with all its peers.
@@ -36,7 +37,7 @@ pub struct Sessions {
     pub(crate) suite: Arc<dyn Suite>,
     pub(crate) random: Random,
     pub(crate) table: Table,
-    pub(crate) timers: BTreeSet<(Instant, u16, TimeoutReason)>,
+    pub(crate) timers: Timers,
     /// The slots of strangers, by the end of their candidates. A stranger's slot is freed with its candidate.
     pub(crate) strangers: BTreeSet<(Instant, u16)>,
     /// Slots whose attempts have a hello to send.
@@ -76,7 +77,7 @@ impl Sessions {
             suite,
             random: Random::new(&config, seed),
             table: Table::new(slots_max),
-            timers: BTreeSet::new(),
+            timers: Timers::default(),
             strangers: BTreeSet::new(),
             hellos_due: BTreeSet::new(),
             renewals_due: BTreeSet::new(),
@@ -231,10 +232,10 @@ impl Sessions {
 
     /// Runs the timers that are due. If it is called too early, it does nothing.
     pub fn handle_timeout(&mut self, now: Instant) {
-        while let Some(&(at, slot, reason)) = self.timers.first()
+        while let Some((at, slot, reason)) = self.timers.first()
             && at <= now
         {
-            self.timers.pop_first();
+            self.timers.remove(&(at, slot, reason));
             match reason {
                 TimeoutReason::HelloUnanswered => self.say_hello_again(slot),
                 TimeoutReason::AttemptOver => self.attempt_over(slot),
@@ -246,7 +247,7 @@ impl Sessions {
 
     /// When [`handle_timeout`](Self::handle_timeout) has to be called next, and why.
     pub fn poll_timeout(&self) -> Option<Deadline<TimeoutReason>> {
-        let &(at, _, reason) = self.timers.first()?;
+        let (at, _, reason) = self.timers.first()?;
         Some(Deadline { at, reason })
     }
 
@@ -273,6 +274,8 @@ impl Sessions {
         } else if let Some((to, notice)) = self.outbox.notices.waiting.pop_front() {
             self.stats.notices_sent += 1;
             (to, put(buffer, &notice))
+        } else if self.hellos_due.is_empty() {
+            return None;
         } else {
             let (to, hello) = self.next_hello()?;
             (to, put(buffer, &hello))

@@ -308,6 +308,7 @@ impl Inner {
         self.events.close();
         self.shared_events.close();
         let _ = self.closed.set(());
+        self.wake.notify();
         self.connected.notify_waiters();
         self.writable.notify_waiters();
     }

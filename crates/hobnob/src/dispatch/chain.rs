@@ -49,13 +49,13 @@ pub(super) fn run_all(
 /// Does the same as [`run_all`] for a message whose turn has come: a handler may be called before this returns.
 #[inline(always)]
 pub(super) fn begin_all(
-    chain: Chain,
+    chain: &Chain,
     context: Context,
     payload: Bytes,
-) -> impl Future<Output = ()> + Unpin {
+) -> impl Future<Output = ()> + Unpin + use<> {
     // Most commands have one handler, which needs no second allocation.
-    let [only] = &*chain else {
-        return run_all(chain, 0, context, payload).right_future();
+    let [only] = &**chain else {
+        return run_all(chain.clone(), 0, context, payload).right_future();
     };
     let running = run(only, context.clone(), payload);
     let end = move |handled: Handled| handled.map_or_else(|error| complain(&context, &error), drop);
@@ -65,18 +65,19 @@ pub(super) fn begin_all(
 /// Runs handlers until one answers or fails. The caller of this function must [count](Answered::count_error) errors.
 #[inline(always)]
 pub(super) fn run_until_answer(
-    chain: Chain,
+    chain: &Chain,
     context: Context,
     payload: Bytes,
-) -> impl Future<Output = Answered> + Unpin {
+) -> impl Future<Output = Answered> + Unpin + use<> {
     let last = |handled| Answered {
         handled,
         rest: None,
     };
     // Most commands have one handler, which needs no second allocation.
-    if let [only] = &*chain {
+    if let [only] = &**chain {
         return run(only, context, payload).map(last).left_future();
     }
+    let chain = chain.clone();
     let each = async move {
         for (index, handler) in chain.iter().enumerate() {
             match run(handler, context.clone(), payload.clone()).await {

@@ -96,13 +96,13 @@ pub(crate) fn run(
     if let Event::Cancelled { key } = event {
         running.abort(key);
     }
-    let (mesh, command) = (laps.mesh, command(&event)?);
+    let (mesh, now, command) = (laps.mesh, laps.since, command(&event)?);
     let handlers = &mesh.inner.handlers;
     // Handlers are only removed when the driver has ended. After that, no outcome reaches the core.
-    let chain = handlers.chain(command)?;
+    let chain = laps.chain(command)?;
     let mut context = Context::new(mesh, sender, command);
     match event {
-        Event::Request { deadline, .. } if deadline <= laps.since => {
+        Event::Request { deadline, .. } if deadline <= now => {
             // The deadline passed while other handlers blocked the threads. The core drops the request by itself.
             handlers.count_overdue();
             None
@@ -126,7 +126,7 @@ pub(crate) fn run(
         } => {
             let job = Job {
                 command,
-                work: chain::run_all(chain, 0, context, payload),
+                work: chain::run_all(chain.clone(), 0, context, payload),
                 place: HeldPlace::Incoming(IncomingPlace::new(mesh)),
             };
             let handled = streams::run_inline(laps, (sender, stream), job);

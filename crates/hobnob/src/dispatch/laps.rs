@@ -2,6 +2,7 @@
 
 use hobnob_endpoint::wire::Instant;
 
+use super::registry::Chain;
 use crate::mesh::Mesh;
 
 /// Times handlers that run one after the other on the driver's task. The end of one is the beginning of the next, so
@@ -12,6 +13,8 @@ pub(crate) struct Laps<'a> {
     pub(crate) since: Instant,
     /// Whether a task was woken or started that waits for this very thread.
     pub(crate) keeps_task: bool,
+    /// The last command and its handlers. Most messages have the same command as the one before.
+    last: Option<(u16, Chain)>,
 }
 
 impl<'a> Laps<'a> {
@@ -21,7 +24,17 @@ impl<'a> Laps<'a> {
             mesh,
             since,
             keeps_task: false,
+            last: None,
         }
+    }
+
+    /// Returns the handlers of a command.
+    #[inline]
+    pub(super) fn chain(&mut self, command: u16) -> Option<&Chain> {
+        if self.last.as_ref().is_none_or(|(last, _)| *last != command) {
+            self.last = Some((command, self.mesh.inner.handlers.chain(command)?));
+        }
+        self.last.as_ref().map(|(_, chain)| chain)
     }
 
     /// Counts the current handlers, which have ended.

@@ -47,7 +47,7 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     let mut context = Context::new(&mesh, mesh.address(), command);
     context.deadline = Some(until);
     let handling = async {
-        let work = async { chain::run_until_answer(chain, context, payload).await };
+        let work = async { chain::run_until_answer(&chain, context, payload).await };
         let answered = AtWork::begin(&mesh, command).run(work).await;
         answered.count_error(&mesh, command);
         run_rest(&mesh, command, answered.rest);

@@ -114,7 +114,7 @@ impl Inner {
     fn start(&self, combiner: Option<Combiner>) {
         match combiner {
             None => {}
-            Some(Combiner::Driver) => self.wake.notify_one(),
+            Some(Combiner::Driver) => self.wake.notify(),
             Some(Combiner::Caller) => self.submissions().combine(|| {
                 self.send();
             }),
@@ -142,7 +142,7 @@ impl Inner {
         };
         drop(sender);
         if wakes_driver || visit == Visit::Blocked {
-            self.wake.notify_one();
+            self.wake.notify();
         }
         self.tell(now, &mut ended);
         visit

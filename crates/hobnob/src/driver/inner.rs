@@ -16,6 +16,7 @@ use super::{
     sender::Sender,
     standby::Standby,
     submissions::Submissions,
+    wake::Wake,
 };
 use crate::{
     admission::Admission, builder::Settings, dispatch::Handlers, events::Event, feed::Feed,
@@ -72,7 +73,7 @@ pub(crate) struct Inner {
     /// When the seeds are looked at next, on the same clock. [`NEVER`] while the task for seeds does not run.
     pub(crate) greeting: AtomicU64,
     /// Wakes the driver, because there is something to send or an event, or because a deadline moved.
-    pub(crate) wake: Notify,
+    pub(crate) wake: Wake,
     /// Notified when a session was set up, or an attempt failed.
     pub(crate) connected: Notify,
     /// Notified when a full queue has room again.
@@ -118,7 +119,7 @@ impl Inner {
             armed: AtomicU64::new(0),
             joined: Joined::default(),
             greeting: AtomicU64::new(NEVER),
-            wake: Notify::new(),
+            wake: Wake::default(),
             connected: Notify::new(),
             writable: Notify::new(),
             closed: SetOnce::new(),

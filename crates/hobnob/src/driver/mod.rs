@@ -40,6 +40,7 @@ mod socket;
 mod standby;
 mod submissions;
 mod udp;
+mod wake;
 mod watch;
 
 /// The locks that `submissions` uses. Its test replaces them.

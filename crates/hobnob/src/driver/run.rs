@@ -107,9 +107,7 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
     let (inner, mesh) = (driver.inner.clone(), driver.mesh.clone());
     let running = driver.running.clone();
     let waker = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
-    *inner.standby.waker.lock() = Some(waker);
-    let closed = inner.closed.wait();
-    tokio::pin!(closed);
+    *inner.wake.waker.lock() = Some(waker);
     let sleep = tokio::time::sleep(Duration::ZERO);
     tokio::pin!(sleep);
     let (mut woken, mut batches) = (0, 0);
@@ -181,7 +179,6 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
             // A caller woke the driver. Other callers that are ready add their messages first.
             () = inner.wake.notified() => let_others_run().await,
             _ = driver.socket.writable(), if visit == Visit::Blocked => {}
-            _ = &mut closed => {}
             // Only polled if the driver does go to sleep.
             () = async { driver.keeps_task = false; pending().await } => {}
         }

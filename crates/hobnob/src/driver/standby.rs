@@ -15,7 +15,6 @@ use std::{
     panic::{AssertUnwindSafe, resume_unwind},
     pin::pin,
     sync::atomic::{AtomicU64, Ordering},
-    task::Waker,
     time::{Duration, Instant},
 };
 
@@ -26,6 +25,7 @@ use futures_util::{
 
 use super::{
     run::{Driver, drive},
+    wake::Wake,
     watch,
 };
 use crate::{
@@ -46,8 +46,6 @@ pub(crate) struct Standby {
     driver: Mutex<Option<Box<Driver>>>,
     /// The driver's loop. Only tasks keep it, so that it ends with their runtime.
     driving: Mutex<Option<WeakShared<BoxFuture<'static, ()>>>>,
-    /// Wakes all tasks that poll the loop.
-    pub(super) waker: Mutex<Option<Waker>>,
     /// Handlers that have not returned, and have lost the driver or run in a task. There are about as many as threads at
     /// most.
     blocked: Mutex<Vec<Blocked>>,
@@ -73,11 +71,11 @@ impl Standby {
     }
 
     /// Polls the driver's loop for some time, beside the task that runs it.
-    pub(super) async fn help(&self, time: Duration) -> Option<()> {
+    pub(super) async fn help(&self, time: Duration, wake: &Wake) -> Option<()> {
         let driving = self.driving.lock().as_ref()?.upgrade()?;
         let _ = tokio::time::timeout(time, driving).await;
         // If the loop was woken during the last poll, the other tasks have left it to this one.
-        self.waker.lock().clone().map(Waker::wake)
+        wake.poll_again()
     }
 
     /// Returns since when the oldest handler runs that is not on the driver's task.

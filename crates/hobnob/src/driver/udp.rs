@@ -1,6 +1,7 @@
 //! The UDP socket, in batches.
 
 use std::{
+    future::poll_fn,
     io::{self, IoSliceMut},
     net::{IpAddr, SocketAddr, UdpSocket as StdSocket},
 };
@@ -90,7 +91,7 @@ impl UdpSocket {
     }
 
     pub(crate) async fn readable(&self) -> io::Result<()> {
-        self.io.readable().await.map(drop)
+        poll_fn(|cx| self.io.poll_read_ready(cx).map_ok(drop)).await
     }
 
     /// Resolves once the kernel has room for another datagram. The runtime watches for that only while a task waits

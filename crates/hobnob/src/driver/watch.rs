@@ -116,7 +116,7 @@ fn look() -> bool {
             let waits = node.helper.clone();
             node.runtime.spawn(async move {
                 drop(waits);
-                inner.standby.help(PAUSE).await
+                inner.standby.help(PAUSE, &inner.wake).await
             });
         }
         node.seen = round;

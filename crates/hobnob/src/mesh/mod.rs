@@ -293,7 +293,7 @@ impl Mesh {
         if state.is_some() {
             self.publish();
             // So that it looks whether the view changes.
-            self.inner.wake.notify_one();
+            self.inner.wake.notify();
         }
     }
 

@@ -45,6 +45,10 @@ const PART_BYTES: usize = 8 << 10;
 /// sent before the others are handled.
 const PART_MESSAGES: usize = 32;
 
+/// Once this many callers have their answer, they run before the rest of the batch is taken in. Otherwise all calls
+/// come to travel as one batch, and each side waits while the other works.
+const WOKEN_MAX: usize = 64;
+
 /// How many full batches are read before other tasks run. The acks of a fan-out are one datagram each, and its caller
 /// can send more at once if it gets many of them together.
 const BATCHES_MAX: u32 = 4;
@@ -138,7 +142,7 @@ pub(super) async fn drive(mut driver: Box<Driver>) {
             }
             driver.send(sleep.as_mut());
         };
-        if driver.datagrams.is_empty() {
+        if driver.datagrams.is_empty() || woken >= WOKEN_MAX {
             // Callers that got their answer add their next message before everything is sent. A single caller sends by
             // itself: to yield to it would move this task to another thread, and a request would take twice as long
             // (measured).

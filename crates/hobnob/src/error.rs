@@ -322,7 +322,7 @@ impl From<CallError> for RequestError {
             CallError::TooManyPeers => Self::TooManyPeers,
             CallError::Reserved(Command(command)) => Self::Reserved { command },
             CallError::NotConnected | CallError::Refused(Refused::DeadlinePassed) => Self::Timeout,
-            CallError::Refused(Refused::QueueFull { .. }) => Self::QueueFull,
+            CallError::Refused(Refused::QueueFull) => Self::QueueFull,
             CallError::Refused(Refused::TooLarge { len, max }) => Self::TooLarge { len, max },
         }
     }

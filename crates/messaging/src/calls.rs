@@ -70,11 +70,11 @@ impl Messaging {
         let is_aside = kind == CallKind::Aside;
         if is_aside && !backlog.has_room_aside(len) {
             common.stats.asides_refused += 1;
-            return Err(backlog.aside.full());
+            return Err(SendError::QueueFull);
         }
         if !is_aside && !backlog.has_room(&common.config.config, len) {
             backlog.is_waited_for = true;
-            return Err(backlog.calls.full());
+            return Err(SendError::QueueFull);
         }
         let kind = Kind::Call(kind, command, call.token);
         let mut message = Message::new(peer, kind, call.payload, deadline);

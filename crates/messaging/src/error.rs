@@ -16,13 +16,8 @@ pub enum SendError {
     },
     /// Too many messages wait for the peer or the network. [`Event::Writable`](crate::Event::Writable) is reported when
     /// there is room again.
-    #[error("{messages} messages with {bytes} bytes are waiting already")]
-    QueueFull {
-        /// How many messages wait.
-        messages: usize,
-        /// Size of their payloads in bytes.
-        bytes: usize,
-    },
+    #[error("the queue is full")]
+    QueueFull,
     /// The deadline was not after now.
     #[error("the deadline has passed")]
     DeadlinePassed,

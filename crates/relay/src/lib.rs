@@ -100,7 +100,7 @@ impl DeliveryError {
             }
             Self::NotTaken(error) => !matches!(
                 error,
-                CallError::Refused(SendError::QueueFull { .. } | SendError::DeadlinePassed)
+                CallError::Refused(SendError::QueueFull | SendError::DeadlinePassed)
             ),
             Self::Failed(failure) => matches!(failure, Failure::PeerDown | Failure::TooLarge),
         }

@@ -45,9 +45,9 @@ impl Message {
             for place in places {
                 let (target, payload) = (to[*place].0, payload.clone());
                 match core.endpoint.unreliable(now, target, self.command, payload) {
-                    Err(
-                        CallError::NotConnected | CallError::Refused(Refused::QueueFull { .. }),
-                    ) => later.push(*place),
+                    Err(CallError::NotConnected | CallError::Refused(Refused::QueueFull)) => {
+                        later.push(*place);
+                    }
                     result => results[*place] = result.map_err(USendError::from),
                 }
             }

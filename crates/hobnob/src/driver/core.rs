@@ -137,7 +137,7 @@ impl Core {
     pub(super) fn call(&mut self, now: Instant, outbound: Outbound) {
         let token = outbound.call.token;
         let taken = if self.parked.is_behind(&outbound) {
-            Err(no_room())
+            Err(Refused::QueueFull.into())
         } else {
             begin(&mut self.endpoint, now, &outbound)
         };
@@ -204,15 +204,8 @@ fn begin(endpoint: &mut Endpoint, now: Instant, outbound: &Outbound) -> Result<C
     endpoint.call(now, outbound.to, outbound.kind, outbound.call.clone())
 }
 
-const fn no_room() -> CallError {
-    CallError::Refused(Refused::QueueFull {
-        messages: 0,
-        bytes: 0,
-    })
-}
-
 const fn is_full(taken: &Result<CallKey, CallError>) -> bool {
-    matches!(taken, Err(CallError::Refused(Refused::QueueFull { .. })))
+    matches!(taken, Err(CallError::Refused(Refused::QueueFull)))
 }
 
 fn respond(endpoint: &mut Endpoint, key: RequestKey, answer: Handled) {

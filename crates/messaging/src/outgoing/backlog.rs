@@ -33,15 +33,6 @@ pub(crate) struct Queued {
     pub(crate) bytes: usize,
 }
 
-impl Queued {
-    pub(crate) const fn full(self) -> SendError {
-        SendError::QueueFull {
-            messages: self.messages,
-            bytes: self.bytes,
-        }
-    }
-}
-
 impl Backlog {
     /// Returns whether a call with so many bytes fits into the queue.
     ///
@@ -106,8 +97,6 @@ impl Backlog {
 #[derive(Debug, Default)]
 pub(crate) struct Unreliable {
     queue: VecDeque<(Command, Bytes)>,
-    /// Size of their payloads.
-    bytes: usize,
     /// Whether a caller met a full queue and waits for room.
     is_waited_for: bool,
 }
@@ -129,12 +118,8 @@ impl Unreliable {
     ) -> Result<(), SendError> {
         if self.queue.len() >= config.unreliable_messages_peer {
             self.is_waited_for = true;
-            return Err(SendError::QueueFull {
-                messages: self.queue.len(),
-                bytes: self.bytes,
-            });
+            return Err(SendError::QueueFull);
         }
-        self.bytes += payload.len();
         self.queue.push_back((command, payload));
         Ok(())
     }
@@ -144,9 +129,7 @@ impl Unreliable {
     }
 
     pub(crate) fn pop_front(&mut self) {
-        if let Some((_, payload)) = self.queue.pop_front() {
-            self.bytes -= payload.len();
-        }
+        self.queue.pop_front();
     }
 
     /// Returns whether a caller waits for the queue and the queue is empty enough to be called writable. Returns `true`
@@ -161,6 +144,5 @@ impl Unreliable {
     /// Drops all messages. Callers that wait for room go on waiting.
     pub(super) fn clear(&mut self) {
         self.queue.clear();
-        self.bytes = 0;
     }
 }

@@ -181,13 +181,7 @@ fn queue_full_then_writable() {
         CallKind::OneWay,
         call("", FOREVER, Token(0)),
     );
-    assert_eq!(
-        full,
-        Err(SendError::QueueFull {
-            messages: 10,
-            bytes: 50
-        })
-    );
+    assert_eq!(full, Err(SendError::QueueFull));
     net.run(SECOND);
     let writable = |net: &Net| {
         let events = net.nodes[0].events.iter();
@@ -210,13 +204,7 @@ fn queue_full_then_writable() {
         CallKind::OneWay,
         call(pattern(401), FOREVER, Token(0)),
     );
-    assert_eq!(
-        full,
-        Err(SendError::QueueFull {
-            messages: 1,
-            bytes: 600
-        })
-    );
+    assert_eq!(full, Err(SendError::QueueFull));
     net.run(SECOND);
     assert_eq!(writable(&net), 2);
     for _ in 0..3 {
@@ -242,7 +230,7 @@ fn a_request_that_arrived_leaves_its_bytes_to_others() {
         CallKind::OneWay,
         call(pattern(1), FOREVER, Token(0)),
     );
-    assert!(matches!(full, Err(SendError::QueueFull { .. })));
+    assert!(matches!(full, Err(SendError::QueueFull)));
     net.run(SECOND);
     assert_eq!(net.nodes[1].requests().len(), 1, "it is not answered");
     let writable = Event::Writable { peer: peer(1) };
@@ -267,13 +255,7 @@ fn unreliable_queue_is_bounded() {
             .unwrap();
     }
     let full = core.unreliable(net.now, peer(1), KNOWN, Bytes::from("hello"));
-    assert_eq!(
-        full,
-        Err(SendError::QueueFull {
-            messages: 3,
-            bytes: 15
-        })
-    );
+    assert_eq!(full, Err(SendError::QueueFull));
     net.run(SECOND);
     assert_eq!(net.nodes[1].events.len(), 3);
     let writable = Event::Writable { peer: peer(1) };

@@ -433,13 +433,7 @@ fn writable_comes_with_the_low_water_mark() {
         CallKind::OneWay,
         call("", FOREVER, Token(0)),
     );
-    assert_eq!(
-        full,
-        Err(SendError::QueueFull {
-            messages: 10,
-            bytes: 10_000
-        })
-    );
+    assert_eq!(full, Err(SendError::QueueFull));
     assert_eq!(far.datagrams().len(), 10);
     let mut writable_after = Vec::new();
     for number in 0..10 {

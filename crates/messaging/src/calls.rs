@@ -72,7 +72,7 @@ impl Messaging {
             common.stats.asides_refused += 1;
             return Err(SendError::QueueFull);
         }
-        if !is_aside && !backlog.has_room(&common.config.config, len) {
+        if !is_aside && !backlog.has_room(&common.config, len) {
             backlog.is_waited_for = true;
             return Err(SendError::QueueFull);
         }
@@ -121,7 +121,7 @@ impl Messaging {
         if len > max {
             return Err(SendError::TooLarge { len, max });
         }
-        let config = &self.common.config.config;
+        let config = &self.common.config;
         state.out.unreliable.push(config, command, payload)?;
         state.refresh(&mut self.common);
         Ok(())
@@ -145,12 +145,12 @@ impl Messaging {
         let open = open.filter(|open| open.response.is_none());
         let held = usize::from(open.ok_or(RespondError::Gone)?.holds_place);
         let state = self.peers.get_mut(request.peer).ok_or(RespondError::Gone)?;
-        let (len, max) = (payload.len(), self.common.config.config.message_bytes_max);
+        let (len, max) = (payload.len(), self.common.config.message_bytes_max);
         if len > max {
             return Err(RespondError::TooLarge { len, max });
         }
         self.common.places -= held;
-        let (backlog, config) = (&state.out.backlog, &self.common.config.config);
+        let (backlog, config) = (&state.out.backlog, &self.common.config);
         let (status, payload) = if backlog.has_room_for_answer(config, len) {
             (status, payload)
         } else {

@@ -7,7 +7,7 @@ use hobnob_wire::{Command, ContentHead, Peer};
 
 use crate::{
     calls::CallKind,
-    config::{Checked, inner_bytes_max},
+    config::{Config, inner_bytes_max},
     event::{Event, Failure},
     incoming::{
         credit::ReceiveBuffer,
@@ -25,9 +25,9 @@ use crate::{
 };
 
 /// Everything that does not belong to one peer.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Common {
-    pub(crate) config: Checked,
+    pub(crate) config: Config,
     pub(crate) commands: Commands,
     pub(crate) messages: Messages,
     pub(crate) requests: Keyed<OpenRequest>,
@@ -71,28 +71,11 @@ pub(crate) enum Ending {
 }
 
 impl Common {
-    pub(crate) fn new(config: Checked) -> Self {
-        let chosen = &config.config;
+    pub(crate) fn new(config: Config) -> Self {
         Self {
-            receive_buffer: ReceiveBuffer::new(chosen.receive_buffer_bytes),
+            receive_buffer: ReceiveBuffer::new(config.receive_buffer_bytes),
             config,
-            commands: Commands::new(),
-            messages: Messages::default(),
-            requests: Keyed::default(),
-            retransmissions_due: Deadlines::default(),
-            pacing_due: Deadlines::default(),
-            acks_due: Deadlines::default(),
-            events: VecDeque::new(),
-            inner: VecDeque::new(),
-            ready: VecDeque::new(),
-            mtu_probes: VecDeque::new(),
-            dropped: VecDeque::new(),
-            stats: Stats::default(),
-            reassemblies: AllReassemblies::default(),
-            places: 0,
-            held_places: 0,
-            late_ms: 0,
-            pool: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -145,7 +128,7 @@ impl Common {
 
     /// Returns the size of the largest payload that may follow this head, in bytes.
     pub(crate) const fn payload_max(&self, head: &ContentHead) -> usize {
-        let max = self.config.config.message_bytes_max;
+        let max = self.config.message_bytes_max;
         match head {
             ContentHead::OneWay { command } | ContentHead::Request { command, .. }
                 if self.commands.is_inner(*command) =>
@@ -158,7 +141,7 @@ impl Common {
 
     /// Returns whether a place for another message or request is free.
     pub(crate) const fn has_place(&self) -> bool {
-        self.places < self.config.config.incoming_max
+        self.places < self.config.incoming_max
     }
 
     /// Returns an empty vector, which may have been used before.
@@ -187,14 +170,16 @@ const _: () = assert!(
     "a bit for each reserved command"
 );
 
-impl Commands {
-    fn new() -> Self {
+impl Default for Commands {
+    fn default() -> Self {
         Self {
             words: vec![0; (1 << 16) / 64].into_boxed_slice(),
             inner: 0,
         }
     }
+}
 
+impl Commands {
     pub(crate) fn insert(&mut self, command: Command) {
         self.words[usize::from(command.0) / 64] |= 1 << (command.0 % 64);
     }

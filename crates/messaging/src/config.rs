@@ -121,16 +121,13 @@ pub enum ConfigError {
     },
 }
 
-/// A configuration that was checked, with the limits that follow from it.
-#[derive(Debug)]
-pub(crate) struct Checked {
-    pub(crate) config: Config,
-    /// Size of the largest content that is accepted.
-    pub(crate) content_max: usize,
-}
-
 impl Config {
-    pub(crate) fn check(self) -> Result<Checked, ConfigError> {
+    /// Returns the size of the largest content that is accepted.
+    pub(crate) const fn content_max(&self) -> usize {
+        ContentHead::BYTES_MAX + inner_bytes_max(self.message_bytes_max)
+    }
+
+    pub(crate) fn check(&self) -> Result<(), ConfigError> {
         let (min, max) = (DATAGRAM_BYTES_MIN, DATAGRAM_BYTES_MAX);
         within("datagram_bytes", self.datagram_bytes, min, max)?;
         let (message, most) = (
@@ -138,21 +135,16 @@ impl Config {
             MESSAGE_BYTES_MAX - CONTENT_HEADS_MAX,
         );
         within("message_bytes_max", message, 1, most)?;
-        let content_max = ContentHead::BYTES_MAX + inner_bytes_max(message);
         at_least("incoming_max", self.incoming_max, 1)?;
         let (peer, node) = (self.reassembly_bytes_peer, self.reassembly_bytes_node);
-        at_least("reassembly_bytes_peer", peer, content_max)?;
+        at_least("reassembly_bytes_peer", peer, self.content_max())?;
         at_least("reassembly_bytes_node", node, peer)?;
         at_least("queue_messages_peer", self.queue_messages_peer, 1)?;
         at_least("queue_bytes_peer", self.queue_bytes_peer, message)?;
         at_least("unreliable_messages_peer", self.unreliable_messages_peer, 1)?;
         let window_min = MINIMUM_WINDOW_DATAGRAMS * DATAGRAM_BYTES_MIN;
         at_least("window_bytes_max", self.window_bytes_max, window_min)?;
-        at_least("receive_buffer_bytes", self.receive_buffer_bytes, 1)?;
-        Ok(Checked {
-            content_max,
-            config: self,
-        })
+        at_least("receive_buffer_bytes", self.receive_buffer_bytes, 1)
     }
 }
 

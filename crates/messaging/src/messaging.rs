@@ -63,9 +63,9 @@ impl Messaging {
     ///
     /// [`ConfigError`], which names the field that is wrong.
     pub fn new(config: Config) -> Result<Self, ConfigError> {
-        let common = Common::new(config.check()?);
+        config.check()?;
         Ok(Self {
-            common,
+            common: Common::new(config),
             peers: Peers::default(),
         })
     }
@@ -77,7 +77,7 @@ impl Messaging {
 
     /// Returns the configuration.
     pub const fn config(&self) -> &Config {
-        &self.common.config.config
+        &self.common.config
     }
 
     /// Registers a command of the owner itself. Messages and requests for it hold no place, may be longer by

@@ -47,7 +47,7 @@ pub(crate) struct PeerState {
 
 impl PeerState {
     pub(crate) fn new(common: &Common, handle: Peer) -> Self {
-        let config = &common.config.config;
+        let config = &common.config;
         Self {
             handle,
             is_connected: false,
@@ -105,7 +105,7 @@ impl PeerState {
         common.stats.unreliable_dropped += self.out.unreliable.len() as u64;
         self.out.reset(&mut common.messages);
         self.forget_packets(common);
-        let config = &common.config.config;
+        let config = &common.config;
         self.recovery
             .reset(config.datagram_bytes, config.window_bytes_max);
         self.is_probe_due = false;
@@ -177,7 +177,7 @@ impl PeerState {
     /// Tells the senders that met a full queue, once there is room.
     #[inline(always)]
     pub(crate) fn announce_writable(&mut self, common: &mut Common) {
-        if self.out.takes_waiting(&common.config.config) {
+        if self.out.takes_waiting(&common.config) {
             common
                 .events
                 .push_back(Event::Writable { peer: self.handle });

@@ -25,7 +25,7 @@ impl PeerState {
         if let Some(disposition) = self.on_known(common, packet, id) {
             return disposition;
         }
-        if content.len() > common.config.content_max {
+        if content.len() > common.config.content_max() {
             return self.refuse_size(common, packet, id, content);
         }
         self.on_content(common, packet, id, packet.body, content)

@@ -14,7 +14,7 @@ use crate::limits::{CREDIT_CHANGE_PART, CREDIT_INTERVAL, MINIMUM_WINDOW_DATAGRAM
 pub(crate) const CREDIT_MIN: usize = MINIMUM_WINDOW_DATAGRAMS * DATAGRAM_BYTES_MIN;
 
 /// The node's receive buffer, and the number of its bulk senders.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct ReceiveBuffer {
     bytes: usize,
     interval: u64,
@@ -38,13 +38,10 @@ pub(crate) struct Credit {
 }
 
 impl ReceiveBuffer {
-    pub(crate) const fn new(bytes: usize) -> Self {
+    pub(crate) fn new(bytes: usize) -> Self {
         Self {
             bytes,
-            interval: 0,
-            ends_at: Instant::ZERO,
-            senders: 0,
-            senders_before: 0,
+            ..Self::default()
         }
     }
 

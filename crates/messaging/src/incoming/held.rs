@@ -61,7 +61,7 @@ impl Held {
     }
 
     fn has_room(&self, common: &Common, bytes: usize) -> bool {
-        let config = &common.config.config;
+        let config = &common.config;
         let places = |part: usize| (config.incoming_max / part).max(1);
         self.messages < places(HELD_PLACES_PEER_PART)
             && common.held_places < places(HELD_PLACES_PART)

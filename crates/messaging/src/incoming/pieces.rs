@@ -86,7 +86,7 @@ impl PeerState {
         packet: Packet<'_>,
         arrived: &Arrived<'_>,
     ) -> Option<Disposition> {
-        let is_too_large = arrived.total as usize > common.config.content_max;
+        let is_too_large = arrived.total as usize > common.config.content_max();
         if arrived.offset > 0 {
             // Only the piece with the head says what the message is for. Until it has arrived, the others are not
             // acknowledged, so they come again.

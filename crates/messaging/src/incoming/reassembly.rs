@@ -134,7 +134,7 @@ impl Reassemblies {
     /// are reached, it drops one of this peer, and if those of the node are reached, one of any peer. Call it until it
     /// returns `None`. If the dropped message is another peer's, call [`Reassemblies::on_dropped`] for that peer.
     pub(crate) fn drop_for(&self, common: &mut Common, total: u32) -> Option<Dropped> {
-        let config = &common.config.config;
+        let config = &common.config;
         let total = total as usize;
         let key = if self.open.len() >= REASSEMBLIES_PEER_MAX
             || self.reserved + total > config.reassembly_bytes_peer

@@ -115,14 +115,9 @@ impl Life {
 
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let addr = take_addr(reader)?;
-        let field = "generation";
-        let generation = reader.u64(field)?;
-        if generation > GENERATION_MAX {
-            return Err(DecodeError::Invalid { field });
-        }
-        let field = "renewal";
-        let renewal = u32::try_from(reader.varint(field)?.get())
-            .map_err(|_| DecodeError::Invalid { field })?;
+        let generation = reader.u64("generation")?;
+        DecodeError::check("generation", generation <= GENERATION_MAX)?;
+        let renewal = reader.small("renewal")?;
         Ok(Self {
             addr,
             generation: Generation(generation),

@@ -222,8 +222,5 @@ fn texts(fields: &MetadataFields) -> [&str; 7] {
 
 fn take_text(reader: &mut Reader<'_>, field: &'static str) -> Result<String, DecodeError> {
     let bytes = reader.bytes(field)?;
-    match core::str::from_utf8(bytes) {
-        Ok(text) => Ok(text.to_string()),
-        Err(_) => Err(DecodeError::Invalid { field }),
-    }
+    String::from_utf8(bytes.to_vec()).map_err(|_| DecodeError::Invalid { field })
 }

@@ -154,12 +154,9 @@ impl Range {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let start = take_bound(reader)?;
         let end = take_bound(reader)?;
-        match (start, end) {
-            (Some(start), Some(end)) if start >= end => {
-                Err(DecodeError::Invalid { field: "range" })
-            }
-            _ => Ok(Self { start, end }),
-        }
+        let is_ascending = start.zip(end).is_none_or(|(start, end)| start < end);
+        DecodeError::check("range", is_ascending)?;
+        Ok(Self { start, end })
     }
 }
 
@@ -203,10 +200,7 @@ impl<'a> Payload<'a> {
     pub(crate) const WANTS_MAX: usize = (GOSSIP_BYTES_MAX - 1) / ADDR_BYTES_MAX;
 
     pub(crate) fn swim(packet: &[u8]) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(1 + packet.len());
-        bytes.push(SWIM);
-        bytes.extend_from_slice(packet);
-        bytes
+        [&[SWIM][..], packet].concat()
     }
 
     pub(crate) fn digest(range: Range, entries: &[DigestEntry]) -> Vec<u8> {
@@ -292,11 +286,9 @@ impl Digest {
         let range = Range::decode(reader)?;
         let entries = take_list(reader, DigestEntry::decode)?;
         let ascending = entries.is_sorted_by(|a, b| a.life.addr < b.life.addr);
-        if ascending && entries.iter().all(|e| range.contains(e.life.addr)) {
-            Ok(Self { range, entries })
-        } else {
-            Err(DecodeError::Invalid { field: "digest" })
-        }
+        let is_within = entries.iter().all(|e| range.contains(e.life.addr));
+        DecodeError::check("digest", ascending && is_within)?;
+        Ok(Self { range, entries })
     }
 }
 
@@ -319,19 +311,11 @@ impl DigestEntry {
     }
 
     fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        use Liveness::{Alive, Failed, Left, Suspect};
         let life = Life::decode(reader)?;
         let version = reader.varint("record version")?;
-        let field = "liveness";
-        let liveness = match reader.u8(field)? {
-            1 => Liveness::Alive,
-            2 => Liveness::Suspect,
-            3 => Liveness::Left,
-            4 => Liveness::Failed,
-            _ => return Err(DecodeError::Invalid { field }),
-        };
-        let field = "incarnation";
-        let incarnation = u16::try_from(reader.varint(field)?.get())
-            .map_err(|_| DecodeError::Invalid { field })?;
+        let liveness = reader.one_of("liveness", 1, &[Alive, Suspect, Left, Failed])?;
+        let incarnation = reader.small("incarnation")?;
         Ok(Self {
             life,
             version,

@@ -90,11 +90,7 @@ impl Record {
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let life = Life::decode(reader)?;
         let version = reader.varint("record version")?;
-        if version == VarInt::ZERO {
-            return Err(DecodeError::Invalid {
-                field: "record version",
-            });
-        }
+        DecodeError::check("record version", version != VarInt::ZERO)?;
         let field = "declared state";
         let byte = reader.u8(field)?;
         let yields = byte > YIELDS;

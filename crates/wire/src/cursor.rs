@@ -176,7 +176,11 @@ impl<'a> Reader<'a> {
     }
 
     /// A varint that fits a smaller type.
-    pub(crate) fn small<T: TryFrom<u64>>(&mut self, field: &'static str) -> Result<T, DecodeError> {
+    ///
+    /// # Errors
+    ///
+    /// As for [`varint`](Self::varint), and [`DecodeError::Invalid`] if the number does not fit into `T`.
+    pub fn small<T: TryFrom<u64>>(&mut self, field: &'static str) -> Result<T, DecodeError> {
         T::try_from(self.varint(field)?.get()).map_err(|_| DecodeError::Invalid { field })
     }
 

@@ -225,12 +225,7 @@ fn encode_member(member: &Member<Life>, writer: &mut Writer<'_>) -> Result<(), F
 fn decode_member(reader: &mut Reader<'_>) -> Result<Member<Life>, DecodeError> {
     let life = Life::decode(reader)?;
     let incarnation = reader.u16("incarnation")?;
-    let field = "member state";
-    let state = match reader.u8(field)? {
-        1 => State::Alive,
-        2 => State::Suspect,
-        3 => State::Down,
-        _ => return Err(DecodeError::Invalid { field }),
-    };
+    let states = [State::Alive, State::Suspect, State::Down];
+    let state = reader.one_of("member state", 1, &states)?;
     Ok(Member::new(life, incarnation, state))
 }

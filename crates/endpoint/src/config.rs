@@ -9,7 +9,7 @@ use hobnob_session as session;
 use hobnob_shared as shared;
 use hobnob_wire::{
     Generation,
-    limits::{DATAGRAM_BYTES_DEFAULT, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, PEERS_MAX},
+    limits::{DATAGRAM_BYTES_DEFAULT, PEERS_MAX},
 };
 use thiserror::Error;
 
@@ -65,9 +65,6 @@ impl EndpointConfig {
     }
 
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
-        if !(DATAGRAM_BYTES_MIN..=DATAGRAM_BYTES_MAX).contains(&self.datagram_bytes) {
-            return Err(ConfigError::DatagramBytes(self.datagram_bytes));
-        }
         if self.addr.ip().is_unspecified() || self.addr.port() == 0 {
             return Err(ConfigError::Addr(self.addr));
         }
@@ -79,9 +76,6 @@ impl EndpointConfig {
 #[derive(Clone, Debug, PartialEq, Error)]
 #[non_exhaustive]
 pub enum ConfigError {
-    /// Out of range.
-    #[error("datagram_bytes is {0}; it must be {DATAGRAM_BYTES_MIN} to {DATAGRAM_BYTES_MAX}")]
-    DatagramBytes(usize),
     /// No other node can reach this address.
     #[error("{0} is not an address other nodes can reach: give the one they should use")]
     Addr(SocketAddr),

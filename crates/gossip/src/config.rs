@@ -225,12 +225,6 @@ impl GossipConfig {
     }
 }
 
-impl Default for GossipConfig {
-    fn default() -> Self {
-        Self::new(Profile::default())
-    }
-}
-
 impl From<Profile> for ValidGossipConfig {
     fn from(profile: Profile) -> Self {
         Self(GossipConfig::new(profile))

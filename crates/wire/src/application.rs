@@ -188,16 +188,3 @@ impl AppRelease {
         })
     }
 }
-
-impl fmt::Display for AppRelease {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.version {
-            Some(version) => write!(f, "version {version}")?,
-            None => f.write_str("no version")?,
-        }
-        match self.compatible_with {
-            Some(versions) => write!(f, ", compatible with {versions}"),
-            None => f.write_str(", compatible with all"),
-        }
-    }
-}

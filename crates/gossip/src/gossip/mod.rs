@@ -11,7 +11,7 @@ mod merging;
 mod timers;
 
 use alloc::{sync::Arc, vec::Vec};
-use core::{cell::Cell, fmt, net::SocketAddr, time::Duration};
+use core::{cell::Cell, net::SocketAddr, time::Duration};
 
 use hobnob_wire::{Deadline, Generation, Instant};
 use rand::{SeedableRng, rngs::ChaCha8Rng};
@@ -378,15 +378,5 @@ impl Gossip {
         self.next.set(None);
         self.now = self.now.max(now);
         self.now
-    }
-}
-
-impl fmt::Debug for Gossip {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Gossip")
-            .field("me", &self.directory.me())
-            .field("live", &self.directory.live().len())
-            .field("now", &self.now)
-            .finish_non_exhaustive()
     }
 }

@@ -17,7 +17,7 @@ fn every_profile_is_within_its_own_bounds() {
 #[test]
 fn values_out_of_bounds_are_refused_by_name() {
     let refused = |change: fn(&mut GossipConfig)| {
-        let mut config = GossipConfig::default();
+        let mut config = GossipConfig::new(Profile::Lan);
         change(&mut config);
         match config.validate() {
             Err(

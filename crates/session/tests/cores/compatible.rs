@@ -81,7 +81,10 @@ fn versions_that_work_together_get_a_session() {
         let mut world = world(plain, &[one, other], 4, FAIR);
         world.connect(0, 1);
         world.run_for(ms(10));
-        assert!(world.nodes[0].is_established(addr(1)), "{one} and {other}");
+        assert!(
+            world.nodes[0].is_established(addr(1)),
+            "{one:?} and {other:?}"
+        );
     }
 }
 

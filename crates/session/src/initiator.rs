@@ -264,7 +264,7 @@ impl Sessions {
             remote: accepted.session,
             version: accepted.version,
             keys,
-            received: ReplayWindow::new(),
+            received: ReplayWindow::default(),
         };
         let is_other = |session: &Session| !session.goes_on_with(&keys);
         if tenant.session.as_ref().is_some_and(is_other) {

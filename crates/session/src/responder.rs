@@ -219,7 +219,7 @@ impl Sessions {
                 remote: hello.session,
                 version,
                 keys,
-                received: ReplayWindow::new(),
+                received: ReplayWindow::default(),
             },
             at,
             tag,

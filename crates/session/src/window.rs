@@ -10,7 +10,7 @@ const WORDS: usize = (REPLAY_WINDOW / 64) as usize;
 /// A bitmap of the last [`REPLAY_WINDOW`] numbers, up to the highest one that was received (RFC 4303, section 3.4.3).
 /// The place of a number's bit is the number modulo the size of the window. So no bits have to be moved when the window
 /// does (RFC 6479).
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ReplayWindow {
     /// One more than the highest number that was received. The window covers the numbers below. Zero if nothing was
     /// received yet.
@@ -19,13 +19,6 @@ pub(crate) struct ReplayWindow {
 }
 
 impl ReplayWindow {
-    pub(crate) const fn new() -> Self {
-        Self {
-            end: 0,
-            received: [0; WORDS],
-        }
-    }
-
     /// Returns the place of `packet` in the sending order, or an error if it was received before or is too old.
     pub(crate) fn check(&self, packet: PacketNumber) -> Result<Order, Dropped> {
         let number = packet.get();

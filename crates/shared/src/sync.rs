@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The state of comparing this copy with those of the peers, one after the other.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Sync {
     /// The live peers, in order.
     pub(crate) peers: Vec<SocketAddr>,
@@ -42,17 +42,9 @@ pub(crate) struct Sync {
 impl Sync {
     pub(crate) fn new(now: Instant) -> Self {
         Self {
-            peers: Vec::new(),
             due: Some(now),
-            ask: None,
-            ahead: None,
-            last: None,
             joining: Some(Joining::new(now)),
-            leaving: None,
-            leavers: BTreeMap::new(),
-            next: BTreeMap::new(),
-            numbers: Numbers::default(),
-            fruitless: 0,
+            ..Self::default()
         }
     }
 

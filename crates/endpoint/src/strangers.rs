@@ -5,7 +5,7 @@
 use alloc::collections::BTreeMap;
 use core::{net::SocketAddr, time::Duration};
 
-use hobnob_session::Mismatch;
+use hobnob_session::{Budget, Mismatch};
 use hobnob_wire::Instant;
 
 use crate::{endpoint::Endpoint, event::Event};
@@ -20,8 +20,8 @@ const TOLD_AGAIN_AFTER: Duration = Duration::from_secs(600);
 /// How many strangers are reported at once after a quiet time. This is limited because hellos can be forged.
 const BURST: u32 = 32;
 
-/// How long until one more may be reported.
-const PAUSE: Duration = Duration::from_secs(1);
+/// How many more may be reported each second.
+const PER_SECOND: u32 = 1;
 
 /// Why this node and another one do not talk to each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,8 +47,8 @@ pub enum StrangerReason {
 #[derive(Debug, Default)]
 pub(crate) struct Strangers {
     told: BTreeMap<SocketAddr, (StrangerReason, Instant)>,
-    /// How many may be reported now, and since when that is so.
-    allowed: Option<(u32, Instant)>,
+    /// How many may be reported now.
+    budget: Option<Budget>,
     untold: u64,
 }
 
@@ -59,7 +59,8 @@ impl Strangers {
         if known.is_some_and(|(why, at)| why == reason && now < at + TOLD_AGAIN_AFTER) {
             return false;
         }
-        if !self.may_tell(now) {
+        let full = Budget::new(now, PER_SECOND, BURST);
+        if !self.budget.get_or_insert(full).allows(now) {
             self.untold += 1;
             return false;
         }
@@ -71,20 +72,6 @@ impl Strangers {
         }
         self.told.insert(addr, (reason, now));
         true
-    }
-
-    fn may_tell(&mut self, now: Instant) -> bool {
-        let (left, since) = self.allowed.unwrap_or((BURST, now));
-        let passed = now.saturating_since(since).as_secs() / PAUSE.as_secs();
-        let regained = u32::try_from(passed).unwrap_or(u32::MAX);
-        let left = left.saturating_add(regained).min(BURST);
-        let since = if left == BURST {
-            now
-        } else {
-            since + PAUSE * regained
-        };
-        self.allowed = Some((left.saturating_sub(1), since));
-        left > 0
     }
 }
 

@@ -90,6 +90,7 @@ pub use config::{ConfigError, SessionConfig};
 pub use data::TRAILER_BYTES;
 pub use error::Dropped;
 pub use event::{Event, FailedReason, Mismatch, Opened, Order, Remote, TimeoutReason};
+pub use outbox::Budget;
 pub use plain::Plain;
 pub use sessions::Sessions;
 pub use stats::Stats;

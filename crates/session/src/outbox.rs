@@ -41,7 +41,7 @@ impl Outbox {
 
 /// A token bucket. Its content is stored as the time that it took to fill.
 #[derive(Debug)]
-pub(crate) struct Budget {
+pub struct Budget {
     cost: Duration,
     size: Duration,
     content: Duration,
@@ -56,7 +56,8 @@ pub(crate) struct Queue<const N: usize> {
 }
 
 impl Budget {
-    const fn new(now: Instant, per_second: u32, burst: u32) -> Self {
+    /// Returns a full bucket of `burst` tokens that gains `per_second` more each second.
+    pub const fn new(now: Instant, per_second: u32, burst: u32) -> Self {
         let cost = Duration::from_nanos(1_000_000_000 / per_second as u64);
         let size = cost.saturating_mul(burst);
         Self {
@@ -68,7 +69,7 @@ impl Budget {
     }
 
     /// Takes a token, if there is one.
-    pub(crate) fn allows(&mut self, now: Instant) -> bool {
+    pub fn allows(&mut self, now: Instant) -> bool {
         let gained = now.saturating_since(self.counted_at);
         self.content = self.content.saturating_add(gained).min(self.size);
         self.counted_at = self.counted_at.max(now);

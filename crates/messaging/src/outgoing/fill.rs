@@ -119,7 +119,13 @@ impl PeerState {
         if self.is_probe_due || self.recovery.is_open() {
             self.write_retransmissions(common, &mut load, w);
         }
+        let is_unreliable = !self.out.unreliable.is_empty();
         self.write_new(common, &mut load, w);
+        let can_ask = is_unreliable && !load.is_ack_eliciting && w.room() > 0;
+        if can_ask && self.recovery.mtu.checks(now, w.len()) {
+            load.carried.push(Carried::Ping);
+            load.ask_for_ack(w);
+        }
         self.write_floor(&mut load, w);
         let wrote = w.len() > start;
         self.conclude(common, load, wrote, w.len());

@@ -8,7 +8,8 @@
 //! There is no timer: the acks of ordinary traffic drive the search, so an unused path is not probed.
 //!
 //! A path can shrink without notice. If several datagrams above the smallest size are lost in a row and none of that
-//! size arrives, the search starts again at the smallest size.
+//! size arrives, the search starts again at the smallest size. Unreliable messages are not acknowledged, so now and
+//! then a large datagram with such messages asks for an ack.
 
 use core::{ops::RangeInclusive, time::Duration};
 
@@ -56,6 +57,10 @@ const RAISE_AFTER: Duration = Duration::from_secs(600);
 /// 10 % random loss one in a thousand such rows is a coincidence, and costs a new search.
 const BLACK_HOLE_LOSSES: u8 = 3;
 
+/// Pause between two acks that are asked for with large datagrams of unreliable messages. With [`BLACK_HOLE_LOSSES`], a
+/// path that has shrunk is noticed within a second.
+const CHECK_PAUSE: Duration = Duration::from_millis(250);
+
 /// The size of the datagrams on one path, and the search for a larger one.
 #[derive(Debug)]
 pub(crate) struct Mtu {
@@ -72,6 +77,8 @@ pub(crate) struct Mtu {
     /// Probes of the current size that were lost.
     probes_lost: u8,
     suspicion: Suspicion,
+    /// When a large datagram of unreliable messages may next ask for an ack.
+    check_at: Instant,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,6 +121,7 @@ impl Mtu {
             probe: Probe::None,
             probes_lost: 0,
             suspicion: Suspicion::NONE,
+            check_at: Instant::ZERO,
         };
         mtu.too_large = mtu.end();
         mtu
@@ -181,6 +189,17 @@ impl Mtu {
         }
         self.give_up(now, too_large.max(1));
         self.go_on(now)
+    }
+
+    /// Returns whether a datagram of `bytes` with unreliable messages should ask for an ack. Only acks show that large
+    /// datagrams are lost, or a probe.
+    pub(crate) fn checks(&mut self, now: Instant, bytes: usize) -> bool {
+        let is_probing = matches!(self.probe, Probe::Sent { .. });
+        let is_due = (bytes > DATAGRAM_BYTES_MIN || is_probing) && now >= self.check_at;
+        if is_due {
+            self.check_at = now + CHECK_PAUSE;
+        }
+        is_due
     }
 
     /// Handles the acknowledgement of a packet with messages.

@@ -123,3 +123,28 @@ fn unreliable_messages_may_be_as_large_as_the_path_carries() {
     let arrived = net.nodes[1].core.stats().unreliable_received;
     assert_eq!(arrived, 2);
 }
+
+#[test]
+fn a_path_that_shrinks_is_noticed_with_unreliable_messages_alone() {
+    let mut net = pair(1_472);
+    for _ in 0..40 {
+        ask(&mut net, 3_000);
+    }
+    net.run(SECOND);
+    net.carries = Some(TUNNEL);
+    let large = unreliable_payload_max(1_452);
+    let is_refused = (0..100).any(|_| {
+        net.run(SECOND / 20);
+        let core = &mut net.nodes[0].core;
+        let sent = core.unreliable(net.now, peer(1), KNOWN, pattern(large));
+        sent.is_err()
+    });
+    assert!(is_refused, "they vanish for ever");
+    for _ in 0..200 {
+        net.run(SECOND / 20);
+        let core = &mut net.nodes[0].core;
+        let sent = core.unreliable(net.now, peer(1), KNOWN, pattern(10));
+        sent.expect("it is small");
+    }
+    assert_eq!(sizes(&net)[0], 1_372, "the new size is found");
+}

@@ -11,8 +11,8 @@ use std::{
 };
 
 use common::{
-    Apart, COMMAND, Counter, NEVER, ends, eventually, in_time, is_pending, patient, quick, sees,
-    start,
+    Apart, COMMAND, Counter, NEVER, cluster, ends, eventually, in_time, is_pending, patient, quick,
+    sees, start,
 };
 use hobnob::{Bytes, Context, EncodeError, IntoPayload, Mesh, NodeState, SendError};
 
@@ -179,6 +179,25 @@ async fn who_is_named_twice_is_served_once() {
             assert_eq!(distinct.len(), handled.len(), "{handled:?}");
         }
     }
+}
+
+#[tokio::test]
+async fn who_is_named_as_node_and_by_address_is_served_once() {
+    let meshes = cluster(&["a", "b"]).await;
+    let (sender, address) = (&meshes[0], meshes[1].address());
+    let node = sender.node(address).expect("they know each other");
+    let named = [hobnob::Target::from(&node), address.into()];
+    let ignore = async |_: Context, _: Bytes| Ok::<_, String>(());
+    meshes[1].handle(COMMAND, ignore).unwrap();
+    let report = ends("both", sender.send_many(COMMAND, named, "", 2)).await;
+    assert_eq!(report.delivered(), 2, "each place has its result");
+    // Messages are handled in the order of their arrival, and this one has a command of its own.
+    meshes[1].handle(COMMAND + 1, ignore).unwrap();
+    let answer = ends("the last", sender.request(COMMAND + 1, address, "")).await;
+    answer.expect("it is handled");
+    let commands = meshes[1].commands();
+    let handled = commands.iter().find(|it| it.command == Some(COMMAND));
+    assert_eq!(handled.map(|it| it.handlers.count()), Some(1));
 }
 
 #[tokio::test]

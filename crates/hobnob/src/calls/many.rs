@@ -12,9 +12,7 @@ use super::{
     message::{Message, settings},
     relayed::Relaying,
 };
-use crate::error::SendError;
-#[cfg(doc)]
-use crate::mesh::Mesh;
+use crate::{error::SendError, mesh::Mesh};
 
 /// How each delivery of a fan-out ended, in the order in which the nodes were given. A node that was given more than
 /// once gets the message once, and has the same result in each of its places.
@@ -105,6 +103,7 @@ impl SendMany {
     settings! { "How long the whole fan-out may take, instead of the mesh's own timeout." }
 
     async fn run(mut self) -> Report {
+        self.to.resolve(&self.message.mesh);
         match self.message.take_payload() {
             Ok(payload) if self.is_relayed => self.relay(payload).await,
             Ok(payload) => self.send_to_each(&payload).await,
@@ -116,8 +115,8 @@ impl SendMany {
     async fn send_to_each(self, payload: &Bytes) -> Report {
         let Message { mesh, command, .. } = &self.message;
         let deadline = mesh.inner.clock.now() + self.message.timeout;
-        let mut waiting = self.processes().into_iter().enumerate().map(|(place, to)| {
-            let outbound = Outbound::new(to, self.kind, *command, payload.clone(), deadline);
+        let mut waiting = self.to.each().iter().enumerate().map(|(place, to)| {
+            let outbound = Outbound::new(to.0, self.kind, *command, payload.clone(), deadline);
             (place, UnderWay::new(mesh.clone(), outbound))
         });
         let mut results = vec![Err(SendError::Closed); self.to.each().len()];
@@ -142,20 +141,6 @@ impl SendMany {
         })
         .await;
         self.to.report(&results)
-    }
-
-    /// Returns the processes that get the message. An address stands for the process that is known there now, not for
-    /// one that starts while the fan-out goes on.
-    fn processes(&self) -> Vec<hobnob_endpoint::Target> {
-        let core = self.message.mesh.inner.core();
-        let each = self.to.each().iter().map(|Target(target)| {
-            let known = || core.endpoint.process_at(target.addr);
-            hobnob_endpoint::Target {
-                generation: target.generation.or_else(known),
-                ..*target
-            }
-        });
-        each.collect()
     }
 
     async fn relay(self, payload: Bytes) -> Report {
@@ -202,19 +187,25 @@ pub(super) struct Addressees {
 
 impl Addressees {
     pub(super) fn new(named: impl IntoIterator<Item = Target>) -> Self {
-        let mut each = Vec::new();
-        let mut places = BTreeMap::new();
-        let named = named
-            .into_iter()
-            .map(|target| {
-                let known = places.entry((target.0.addr, target.0.generation));
-                *known.or_insert_with(|| {
-                    each.push(target);
-                    each.len() - 1
-                })
-            })
-            .collect();
+        let each = named.into_iter().collect();
+        let named = Vec::new();
         Self { each, named }
+    }
+
+    /// Fixes the process of each target, and removes duplicates. Call it first, when the fan-out begins. An address
+    /// stands for the process that is known there now, not for one that starts while the fan-out goes on.
+    pub(super) fn resolve(&mut self, mesh: &Mesh) {
+        let mut places = BTreeMap::new();
+        let core = mesh.inner.core();
+        for Target(mut target) in std::mem::take(&mut self.each) {
+            let known = || core.endpoint.process_at(target.addr);
+            target.generation = target.generation.or_else(known);
+            let place = places.entry((target.addr, target.generation));
+            self.named.push(*place.or_insert_with(|| {
+                self.each.push(Target(target));
+                self.each.len() - 1
+            }));
+        }
     }
 
     /// Returns the targets without duplicates.

@@ -194,6 +194,7 @@ impl UsendMany {
     settings! { "How long to wait for sessions where there are none yet, instead of the mesh's own timeout." }
 
     async fn run(mut self) -> Report<USendError> {
+        self.to.resolve(&self.message.mesh);
         match self.message.checked() {
             Ok(payload) if self.is_relayed => self.relay(&payload).await,
             Ok(payload) => self.deliver(&payload).await,

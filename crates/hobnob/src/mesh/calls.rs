@@ -271,8 +271,8 @@ impl Mesh {
     }
 
     /// Sends a message once to many nodes, in bursts of `limit` datagrams (at least 1). Other tasks may run between the
-    /// bursts. A node that is named more than once gets the message once. For hundreds of nodes see
-    /// [`UsendMany::relayed`].
+    /// bursts. A node that is named more than once gets the message once. An address stands for the process that is known
+    /// there when the call begins. For hundreds of nodes see [`UsendMany::relayed`].
     ///
     /// # Cancel safety
     ///

@@ -20,6 +20,7 @@ mod failure;
 mod keys;
 mod node;
 mod output;
+mod signals;
 
 use std::process::ExitCode;
 

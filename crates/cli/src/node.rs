@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
+use futures_util::FutureExt;
 use hobnob::{Mesh, MetadataError, StartError};
 use hobnob_admin::{Admin, Listener};
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,7 @@ use tokio::runtime::Handle;
 use crate::config::{NodeArgs, NodeConfig, Settings};
 use crate::failure::Failure;
 use crate::output;
+use crate::signals::Signals;
 
 /// The line that a node prints when it is ready.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -39,7 +41,12 @@ pub(crate) async fn run(args: &NodeArgs) -> Result<(), Failure> {
         ),
         None => None,
     };
-    let started = config.mesh.start().await;
+    // The start may wait for a name server. The first process of a container gets only the signals that it catches.
+    let mut signals = Signals::catch()?;
+    let started = tokio::select! {
+        started = config.mesh.start() => started,
+        () = signals.next() => return Ok(()),
+    };
     let mesh = started.map_err(|error| not_started(&config.settings, config.advertise, &error))?;
     if args.exit_with_stdin {
         leave_with_stdin(&mesh);
@@ -54,6 +61,9 @@ pub(crate) async fn run(args: &NodeArgs) -> Result<(), Failure> {
     }
     let server = listener.map(|listener| listener.serve(admin));
     let end = mesh.run_until_signal();
+    if signals.next().now_or_never().is_some() {
+        mesh.shutdown().await;
+    }
     tokio::pin!(end);
     let report = tokio::select! {
         // Polled first, so that signals are caught before the ready line can be read.

@@ -33,6 +33,7 @@ use traffic::Traffic;
 use crate::args::DevArgs;
 use crate::client::Lines;
 use crate::failure::Failure;
+use crate::signals::Signals;
 
 /// How many updates may wait to be shown: those of one second in the largest mesh.
 const UPDATE_QUEUE: usize = 1024;
@@ -308,18 +309,10 @@ fn view(updates: &mpsc::Sender<Update>) -> View {
 
 /// Turns SIGINT and SIGTERM into [`Update::Stop`].
 fn watch_signals(updates: mpsc::Sender<Update>) -> Result<(), Failure> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let watch = |kind| {
-        signal(kind).map_err(|error| Failure::runtime(format!("cannot watch signals: {error}")))
-    };
-    let mut interrupt = watch(SignalKind::interrupt())?;
-    let mut terminate = watch(SignalKind::terminate())?;
+    let mut signals = Signals::catch()?;
     tokio::spawn(async move {
         loop {
-            tokio::select! {
-                _ = interrupt.recv() => {}
-                _ = terminate.recv() => {}
-            }
+            signals.next().await;
             if updates.send(Update::Stop).await.is_err() {
                 return;
             }

@@ -13,4 +13,5 @@ mod operating;
 mod rows;
 mod screen;
 mod sealing;
+mod starting;
 mod support;

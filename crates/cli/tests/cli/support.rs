@@ -132,6 +132,15 @@ impl Process {
         kill_process(pid.expect("a process has an id"), signal).expect("it takes signals");
     }
 
+    /// Whether the process has a thread of this name.
+    pub(crate) fn has_thread(&self, name: &str) -> bool {
+        let threads = std::fs::read_dir(format!("/proc/{}/task", self.child.id()));
+        let mut threads = threads.into_iter().flatten().flatten();
+        threads.any(|it| {
+            std::fs::read_to_string(it.path().join("comm")).is_ok_and(|it| it.trim() == name)
+        })
+    }
+
     /// The most memory that the process has taken so far, in bytes.
     #[track_caller]
     pub(crate) fn peak_memory(&self) -> usize {

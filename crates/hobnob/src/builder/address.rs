@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::{StreamExt, stream::FuturesOrdered};
 use tokio::time::timeout;
 
 use super::StartError;
@@ -40,8 +41,9 @@ pub(super) async fn find(
     // A host name often resolves to the loopback address, and the machine's own name may be among the seeds. So a
     // loopback address is taken only if no seed leads to another one.
     let mut local = None;
+    let mut lookups: FuturesOrdered<_> = seeds.iter().map(|seed| look_up(seed)).collect();
     for seed in seeds {
-        let addresses = look_up(seed).await.into_iter();
+        let addresses = lookups.next().await.into_iter().flatten();
         let found = addresses
             .filter(is_possible)
             .find_map(source)

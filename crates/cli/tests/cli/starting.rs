@@ -1,0 +1,39 @@
+//! A signal that comes while the node starts. Where no namespaces can be made, the test says so and proves nothing.
+#![expect(clippy::print_stderr, reason = "a test that is skipped says why")]
+
+use std::process::Command;
+
+use rustix::process::Signal;
+
+use crate::support::{Process, Scratch, clean, eventually};
+
+/// Runs a program in namespaces of its own, where all datagrams to the name server vanish.
+fn with_a_silent_name_server(scratch: &Scratch, program: &str) -> Command {
+    const SET_UP: &str = "ip link set lo up && ip route add default dev lo \
+        && mount --bind \"$0\" /etc/resolv.conf && exec \"$@\"";
+    let conf = scratch.file("resolv.conf", "nameserver 192.0.2.1\noptions timeout:30\n");
+    let mut command = clean(Command::new("unshare"));
+    command.args(["--net", "--mount", "sh", "-c", SET_UP, &conf, program]);
+    command
+}
+
+/// The first process of a container gets only the signals that it catches.
+#[test]
+fn cli_node_catches_a_signal_while_it_looks_up_its_seeds() {
+    let scratch = Scratch::new("starting");
+    let tried = with_a_silent_name_server(&scratch, "true").output();
+    if !tried.is_ok_and(|tried| tried.status.success()) {
+        return eprintln!("skipped: it needs root, unshare and ip");
+    }
+    let mut command = with_a_silent_name_server(&scratch, env!("CARGO_BIN_EXE_hobnob"));
+    command.args([
+        "node",
+        "--insecure",
+        "--bind=0.0.0.0:0",
+        "--seed=rooms:7400",
+    ]);
+    let mut node = Process::spawn(&mut command);
+    eventually("a lookup", || node.has_thread("hobnob-apart").then_some(()));
+    node.signal(Signal::TERM);
+    assert!(node.ended().success());
+}

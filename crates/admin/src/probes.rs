@@ -7,7 +7,7 @@ use std::fmt::Write;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use futures_util::FutureExt;
-use hobnob::Mesh;
+use hobnob::{Incompatibility, Mesh};
 
 use super::AdminState;
 
@@ -49,6 +49,12 @@ pub(super) async fn readyz(
 
 /// Returns why a condition is not met.
 fn missing(mesh: &Mesh, condition: &str) -> String {
+    let is_own =
+        |why: &Incompatibility| matches!(why, Incompatibility::Address { is_own: true, .. });
+    let unreachable = mesh.incompatible().into_iter().find(|(_, why)| is_own(why));
+    if let ("joined" | "synced", None, Some((by, why))) = (condition, mesh.refusal(), unreachable) {
+        return format!("{by}: {why}");
+    }
     let reason = match condition {
         "joined" => match mesh.refusal() {
             Some(refusal) => return refusal.to_string(),

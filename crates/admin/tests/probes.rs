@@ -153,7 +153,7 @@ async fn a_node_whose_seeds_are_silent_is_the_first_of_its_cluster_after_ten_sec
     let seed = silent.local_addr().expect("it is bound");
     let started = Instant::now();
     let node = Probed::start(node().seed(seed)).await;
-    let missing = node.misses(&["joined"]).await;
+    let missing = node.misses(&["joined", "synced"]).await;
     assert!(missing[0].contains("no seed has answered"), "{missing:?}");
     assert_eq!(node.get("/livez").await.0, 200);
     node.misses(&[]).await;

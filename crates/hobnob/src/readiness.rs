@@ -1,19 +1,16 @@
 //! Whether other nodes should send work to this node.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::sync::atomic::Ordering;
 
-use crate::mesh::Mesh;
-
-/// If no seed has answered for this long, the node counts as the first of its cluster. It must be ready then, because a
-/// StatefulSet starts no second pod before the first one is ready.
-pub(crate) const FIRST_AFTER: Duration = Duration::from_secs(10);
+use crate::{events::Incompatibility, mesh::Mesh};
 
 /// The conditions under which a node is ready. Returned by [`Mesh::readiness`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Readiness {
     /// The node has met other nodes, or there are none: it has no seeds, or none of them has answered for 10 seconds.
-    /// And no other node has its name or its address: see [`Mesh::refusal`].
+    /// It is false if a seed answers but cannot reach this node at its advertised address: see
+    /// [`Mesh::incompatible`]. It is also false if another node has its name or its address: see [`Mesh::refusal`].
     pub joined: bool,
     /// The node has all data that the cluster shares: see [`Mesh::synced`].
     pub synced: bool,
@@ -45,7 +42,8 @@ impl Mesh {
     /// be restarted. Use it for probes such as Kubernetes' `readinessProbe`.
     ///
     /// A node that has been ready stays ready while other nodes fail. It becomes unready only by its own actions, or
-    /// because another node has its name or address.
+    /// because another node has its name or address. A node that has always been alone also becomes unready if another
+    /// node reports that it cannot reach it.
     ///
     /// ```
     /// # #[tokio::main(flavor = "current_thread")]
@@ -60,8 +58,8 @@ impl Mesh {
     /// ```
     pub fn readiness(&self) -> Readiness {
         let inner = &self.inner;
-        let is_first = inner.clock.now() >= inner.settings.first_from;
-        let has_joined = is_first || inner.has_met.load(Ordering::Relaxed);
+        let is_first = || inner.clock.now() >= inner.settings.first_from && !self.is_unreachable();
+        let has_joined = inner.has_met.load(Ordering::Relaxed) || is_first();
         let standing = inner.admission.standing();
         Readiness {
             joined: has_joined && self.refusal().is_none(),
@@ -69,5 +67,11 @@ impl Mesh {
             declared: standing.is_ready,
             staying: !standing.is_offline,
         }
+    }
+
+    /// Returns whether another node has reported that it gets no answer at the address that this node advertises.
+    fn is_unreachable(&self) -> bool {
+        let mut reasons = self.incompatible().into_iter();
+        reasons.any(|(_, why)| matches!(why, Incompatibility::Address { is_own: true, .. }))
     }
 }

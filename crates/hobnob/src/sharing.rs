@@ -77,8 +77,8 @@ impl Mesh {
     /// but keys may be missing in what it reads.
     ///
     /// A node without seeds is synced at once. A node with seeds is synced once it has asked two other nodes for their
-    /// data, or the only other one, and has got everything from one that is synced itself. In a new cluster, or if no
-    /// seed answers, this takes about five seconds. It also resolves when the node shuts down first.
+    /// data, or the only other one, and has got everything from one that is synced itself. In a new cluster this
+    /// takes about five seconds, and ten if no seed answers. It also resolves when the node shuts down first.
     ///
     /// ```
     /// # #[tokio::main(flavor = "current_thread")]

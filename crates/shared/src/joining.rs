@@ -5,7 +5,7 @@
 //!
 //! In a new cluster no copy is complete. The same holds if the node with the last complete copy died. If no complete
 //! copy is found for [`FOUNDED_AFTER`], the data of all peers together counts as complete. A node without peers is
-//! complete at that time, too.
+//! complete after [`FIRST_AFTER`].
 
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::net::SocketAddr;
@@ -16,14 +16,16 @@ use crate::{
     ask::Asked,
     data::SharedData,
     event::Event,
-    limits::{FOUNDED_AFTER, FOUNDERS_ASKED, JOINING_MAX, SYNCED_BY},
+    limits::{FIRST_AFTER, FOUNDED_AFTER, FOUNDERS_ASKED, JOINING_MAX, SYNCED_BY},
 };
 
 /// What a node remembers until its copy is complete.
 #[derive(Debug)]
 pub(crate) struct Joining {
     /// From this moment on the node assumes that no complete copy exists.
-    pub(crate) founds_at: Instant,
+    founds_at: Instant,
+    /// The same for a node without peers.
+    first_at: Instant,
     /// From this moment on, that assumption is no longer put off because peers come and go or do not answer.
     gives_up_at: Instant,
     /// The peers that were asked, and whether the node has got all that they had.
@@ -36,6 +38,7 @@ impl Joining {
     pub(crate) fn new(now: Instant) -> Self {
         Self {
             founds_at: now + FOUNDED_AFTER,
+            first_at: now + FIRST_AFTER,
             gives_up_at: now + JOINING_MAX,
             asked: BTreeMap::new(),
             is_vouched: false,
@@ -50,13 +53,23 @@ impl Joining {
         self.asked.clear();
     }
 
+    /// Returns from when on a node with this many peers assumes that no complete copy exists.
+    pub(crate) fn founds_at(&self, peers: usize) -> Instant {
+        match peers {
+            0 => self.founds_at.max(self.first_at),
+            _ => self.founds_at,
+        }
+    }
+
     fn is_over(&self, now: Instant, peers: usize) -> bool {
         let has_asked = |enough: usize| self.asked.len() >= enough.min(peers);
         let has_all = self.asked.values().all(|has_all| *has_all);
         let has_any = self.asked.values().any(|has_all| *has_all);
         let is_late = now >= self.gives_up_at;
         self.is_vouched && has_asked(SYNCED_BY)
-            || now >= self.founds_at && has_asked(FOUNDERS_ASKED) && (has_all || is_late && has_any)
+            || now >= self.founds_at(peers)
+                && has_asked(FOUNDERS_ASKED)
+                && (has_all || is_late && has_any)
     }
 }
 

@@ -107,6 +107,10 @@ pub const SYNCED_BY: usize = 2;
 /// to start at the same time.
 pub const FOUNDED_AFTER: Duration = Duration::from_secs(5);
 
+/// How long a node without any peer waits before it counts as the first of its cluster. Longer than a lookup that
+/// times out once.
+pub const FIRST_AFTER: Duration = Duration::from_secs(10);
+
 /// How long peers that restart again and again, or do not answer, can keep a copy from counting as complete in a new
 /// cluster.
 pub const JOINING_MAX: Duration = Duration::from_secs(60);

@@ -102,7 +102,7 @@ impl SharedData {
         if let Some(joining) = &self.sync.joining
             && self.sync.peers.is_empty()
         {
-            self.sync.due = Some(joining.founds_at.max(self.now));
+            self.sync.due = Some(joining.founds_at(0).max(self.now));
         } else if !self.digest.is_empty() || !self.is_synced() {
             let wait = SYNC_INTERVAL.mul_f64(self.rng.random_range(0.75..1.25));
             self.sync.due = Some(self.now + wait);

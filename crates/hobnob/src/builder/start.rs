@@ -28,7 +28,6 @@ use crate::{
     handler::ErasedHandler,
     mesh::Mesh,
     peers::{self, Remembered},
-    readiness::FIRST_AFTER,
     sealing::{self, KEYS_VALUE, Keys},
     seeds, stats, values,
     view::Holding,
@@ -139,7 +138,8 @@ impl Options {
             self.seeds.iter().any(|seed| *seed != me) || self.peers_file.is_some();
         let mut first_from = now;
         if looks_for_others {
-            first_from = now + FIRST_AFTER;
+            // A node that no seed answers must get ready: a StatefulSet starts no second pod before that.
+            first_from = now + hobnob_endpoint::shared::limits::FIRST_AFTER;
         } else {
             endpoint.change_shared(now, |shared, _| shared.declare_synced());
         }

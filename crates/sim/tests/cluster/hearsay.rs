@@ -74,6 +74,8 @@ fn a_node_that_nobody_finds_is_no_member_and_both_sides_are_told() {
         );
         let why = cluster.mesh(lost).incompatible();
         assert!(why.iter().any(|(_, why)| *why == address(true)), "{why:?}");
+        let is_ready = cluster.mesh(lost).readiness().is_ready();
+        assert!(!is_ready, "a rollout with this mistake must stop here");
     }
 }
 

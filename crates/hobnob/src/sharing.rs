@@ -1,12 +1,15 @@
 //! Data that the whole cluster shares: a map and counters. Every node has a copy.
 
-use std::{sync::Arc, sync::atomic::Ordering};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use hobnob_endpoint::{Handover, shared, wire::Instant};
 use thiserror::Error;
 
 use crate::{
-    driver::Inner,
+    driver::{Inner, NEVER},
     events::Events,
     mesh::Mesh,
     payload::{DecodeError, EncodeError, FromPayload, IntoPayload, Payload},
@@ -419,15 +422,28 @@ impl Inner {
     }
 }
 
+/// How long the last node looks for others: enough for a handshake and a join over a long distance.
+const SEEKS_FOR: Duration = Duration::from_secs(1);
+
 /// Lets a node that stays copy all shared data. Returns how many keys and counters may be lost: 0 if a node has
 /// confirmed that it has everything.
+///
+/// If no node stays, this one greets its seeds and waits a moment. They may have been restarted, and have formed a
+/// cluster of their own that lacks the data.
 pub(crate) async fn hand_on(inner: &Inner, until: tokio::time::Instant) -> usize {
+    let mut seeks_until = None;
     loop {
-        let handover = inner.change(|core, now| core.endpoint.hand_on(now));
-        if handover == Handover::Done {
-            return 0;
-        }
-        if handover == Handover::NobodyStays || tokio::time::Instant::now() >= until {
+        let now = tokio::time::Instant::now();
+        let gives_up_at = match inner.change(|core, now| core.endpoint.hand_on(now)) {
+            Handover::Done => return 0,
+            Handover::UnderWay => until,
+            Handover::NobodyStays if inner.greeting.load(Ordering::Relaxed) == NEVER => now,
+            Handover::NobodyStays => *seeks_until.get_or_insert_with(|| {
+                inner.joined.add(inner.settings.seeds.clone());
+                until.min(now + SEEKS_FOR)
+            }),
+        };
+        if now >= gives_up_at {
             return shared_items(inner);
         }
         tokio::time::sleep(FLUSH_PAUSE).await;

@@ -1,14 +1,19 @@
 //! Shuts a node down in good order.
 //!
+//! It begins with [`Mesh::shutdown`], or with a signal that [`Mesh::run_until_signal`] has caught. A second signal ends
+//! the process at once.
+//!
 //! 1. Go Offline at once, on this node and in the cluster: admission refuses new clients, permits report it, calls and
-//!    handlers go on. The other nodes get at least 150 ms to see that.
+//!    handlers go on. The other nodes get time to see that, and their last calls get time to arrive.
 //! 2. Wait for the permits and for running handlers, at most for the shutdown timeout. Meanwhile a node that stays
-//!    copies the shared data that only this node has.
-//! 3. Refuse further writes of shared data, and hand on what was written meanwhile. A handover may take the rest of the
-//!    shutdown timeout, within 1 to 30 seconds. Then wait up to a second for reliable messages that are under way.
-//! 4. End the calls that are still open with `Closed`. Then say goodbye until every live peer has confirmed it, for a
+//!    begins to copy the shared data that only this node has.
+//! 3. Finish that handover, and wait for handlers that have begun meanwhile. A handover may take the rest of the
+//!    shutdown timeout, within 1 to 30 seconds.
+//! 4. Refuse further writes of shared data, and hand on the last ones. Then wait up to a second for reliable messages
+//!    that are under way.
+//! 5. End the calls that are still open with `Closed`. Then say goodbye until every live peer has confirmed it, for a
 //!    limited time.
-//! 5. Close: handlers are dropped, the port is free.
+//! 6. Close: handlers are dropped, the port is free.
 
 use std::{
     future, io, process,
@@ -26,11 +31,12 @@ use tokio::{
 use crate::{
     driver::{Inner, after},
     mesh::Mesh,
+    nodes::Node,
     sharing::{hand_on, shared_items},
 };
 
 /// The shortest time between going Offline and the goodbye, so that the other nodes see the state Offline before the
-/// node leaves.
+/// node leaves. Two of the longest round trips are added: see [`notice`].
 const OFFLINE_NOTICE: Duration = Duration::from_millis(150);
 
 /// How long unfinished messages may take once no handler is running. There must be a limit, because they include
@@ -78,7 +84,8 @@ impl Mesh {
     /// data](Self::shared). Then it says goodbye. A handler that awaits the shutdown would delay it until the timeout:
     /// let the handler spawn a task instead. Calling this again waits for the same shutdown.
     ///
-    /// Once permits and handlers have ended, writes of shared data fail with `Closed`, because they would be lost.
+    /// Once permits and handlers have ended and the data is copied, writes of shared data fail with `Closed`, because
+    /// they would be lost.
     ///
     /// A program that ends by itself calls this before it returns from `main`. Otherwise the other nodes count it as
     /// failed.
@@ -211,7 +218,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
         // The node's runtime has ended.
         return ShutdownReport::cut_short(inner);
     }
-    let notice = Instant::now() + OFFLINE_NOTICE;
+    let notice = Instant::now() + notice(mesh);
     let until = after(inner.settings.shutdown_timeout);
     mesh.declare(|standing| standing.is_offline = true);
     let end_work = async {
@@ -253,6 +260,13 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     inner.end_calls();
     let (confirmed, peers) = say_goodbye(inner).await;
     let handlers_cut_off = handlers_cut_off.max(handlers_at_work(inner));
+    if handlers_cut_off + shared_left_behind > 0 {
+        tracing::warn!(
+            handlers_cut_off,
+            shared_left_behind,
+            "the node leaves with running handlers, or with shared data that no other node has confirmed"
+        );
+    }
     inner.close();
     inner.released.wait().await;
     ShutdownReport {
@@ -263,6 +277,14 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
         confirmed,
         peers,
     }
+}
+
+/// Returns how long after going Offline this node must expect calls from nodes that did not know it yet.
+fn notice(mesh: &Mesh) -> Duration {
+    let round_trip = |node: &Node| mesh.link(node.address())?.round_trip;
+    let longest = mesh.nodes().iter().filter_map(round_trip).max();
+    let under_way = 2 * longest.unwrap_or_default();
+    OFFLINE_NOTICE + under_way.min(mesh.inner.settings.shutdown_timeout)
 }
 
 /// Returns how many messages have handlers that have not ended.

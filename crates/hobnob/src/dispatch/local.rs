@@ -43,6 +43,8 @@ pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, Reques
     consume_budget().await;
     let chain = inner.handlers.chain(command);
     let chain = chain.ok_or(RequestError::NoHandler)?;
+    // Holding a place makes a shutdown wait for this request.
+    let _place = inner.handlers.local_requests.add();
     let until = inner.clock.to_tokio(deadline);
     let mut context = Context::new(&mesh, mesh.address(), command);
     context.deadline = Some(until);

@@ -35,6 +35,8 @@ pub(crate) struct Handlers {
     pub(super) unreliable: Places,
     pub(super) local: Places,
     pub(super) after_answer: Places,
+    /// These need no limit, because a caller waits for each.
+    pub(super) local_requests: Places,
     /// Messages that are handled in the order of their streams.
     pub(crate) streams: Streams,
     pub(super) complaints: Complaints,
@@ -112,10 +114,12 @@ impl Handlers {
         self.overdue.load(Ordering::Relaxed)
     }
 
-    /// Returns how many handlers of the kinds that [`WAITING_MAX`] bounds wait now.
+    /// Returns how many handlers of the kinds that [`WAITING_MAX`] bounds wait now, and of this node's requests to
+    /// itself.
     pub(crate) fn places_taken(&self) -> usize {
         [&self.unreliable, &self.local, &self.after_answer]
             .into_iter()
+            .chain([&self.local_requests])
             .map(|places| places.taken.load(Ordering::Relaxed))
             .sum()
     }
@@ -162,9 +166,16 @@ pub(super) struct Places {
 pub(super) struct Place(Arc<AtomicUsize>);
 
 impl Places {
+    /// Takes a place, however many are taken.
+    pub(super) fn add(&self) -> Place {
+        self.taken.fetch_add(1, Ordering::Relaxed);
+        Place(self.taken.clone())
+    }
+
+    /// Takes a place if one is free.
     pub(super) fn take(&self) -> Option<Place> {
-        let place = Place(self.taken.clone());
-        if self.taken.fetch_add(1, Ordering::Relaxed) < WAITING_MAX {
+        let place = self.add();
+        if self.taken.load(Ordering::Relaxed) <= WAITING_MAX {
             return Some(place);
         }
         self.refused.fetch_add(1, Ordering::Relaxed);

@@ -7,9 +7,10 @@
 //! 2. **In company.** Seeds that are not live members are greeted as well, soon at first and then every
 //!    [`REUNION_PAUSE_MAX`]. This is needed because nodes that started together may have formed separate groups. And
 //!    after a partition that lasted until both sides had forgotten each other, no other node would call across.
+//!    If a seed leaves or fails, this phase starts over: the seed may come back without seeds of its own.
 //!
 //! The peers that are [remembered](crate::peers) count as one more seed. In company it is greeted for the first minute
-//! only.
+//! of the phase only.
 //!
 //! A name is resolved again at each try. There is one lookup at a time for each seed. If it hangs, neither the other
 //! seeds nor the addresses that this seed already has are held up, and the next try waits for it. All addresses of a
@@ -28,7 +29,7 @@ use std::{
 };
 
 use futures_util::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
-use hobnob_endpoint::gossip::canonical_addr;
+use hobnob_endpoint::gossip::{Gossip, canonical_addr};
 use tokio::{
     sync::Notify,
     time::{Instant, sleep},
@@ -127,7 +128,7 @@ pub(crate) async fn run(inner: Arc<Inner>, resolver: Resolver, peers: Option<Arc
 
 async fn greet_again_and_again(inner: &Inner, resolver: &Resolver, seeds: &mut Vec<Seed>) {
     let mut pause = PAUSE_MIN;
-    let mut reunions = 0;
+    let (mut reunions, mut missing) = (0, 0);
     let mut greeted = Instant::now();
     let mut solitude = Solitude::new(inner);
     let mut lookups = Lookups::new();
@@ -135,6 +136,11 @@ async fn greet_again_and_again(inner: &Inner, resolver: &Resolver, seeds: &mut V
         let (is_alone, is_silent) = {
             let core = inner.core();
             let members = core.endpoint.members();
+            let addresses = seeds.iter().flat_map(|seed| &seed.addresses);
+            let absent = addresses.filter(|it| is_absent(members, it)).count();
+            if absent > std::mem::replace(&mut missing, absent) {
+                reunions = 0;
+            }
             (members.is_alone(), members.address_taken_by().is_some())
         };
         let joined = inner.joined.take();
@@ -214,6 +220,12 @@ impl Solitude {
     }
 }
 
+/// Returns whether neither this node nor a live member is at an address.
+fn is_absent(members: &Gossip, address: &SocketAddr) -> bool {
+    let node = members.node(*address);
+    *address != members.me().addr() && node.is_none_or(|node| node.state.is_gone())
+}
+
 /// Returns the pause before missing seeds are greeted again. `reunions` is how often that has happened since the node
 /// met others.
 fn reunion_pause(reunions: u32) -> Duration {
@@ -260,6 +272,8 @@ struct Seed {
     source: Source,
     /// Whether a lookup is under way.
     is_looked_up: bool,
+    /// The addresses that a name had at the last lookup.
+    addresses: Vec<SocketAddr>,
     turns: Turns,
     /// Whether the last lookup failed, which was then logged.
     is_missing: bool,
@@ -270,6 +284,7 @@ impl Seed {
         Self {
             source,
             is_looked_up: false,
+            addresses: Vec::new(),
             turns: Turns::default(),
             is_missing: false,
         }
@@ -302,12 +317,15 @@ impl Seed {
 
     fn greet(&mut self, inner: &Inner, addresses: Vec<SocketAddr>) {
         self.is_missing = false;
+        if matches!(self.source, Source::Name(_)) {
+            self.addresses.clone_from(&addresses);
+        }
         inner.change(|core, now| {
-            let is_absent = |address: &SocketAddr| {
-                let node = core.endpoint.members().node(*address);
-                *address != inner.settings.address && node.is_none_or(|node| node.state.is_gone())
-            };
-            let absent = addresses.into_iter().filter(is_absent).collect();
+            let members = core.endpoint.members();
+            let absent = addresses
+                .into_iter()
+                .filter(|it| is_absent(members, it))
+                .collect();
             for address in self.turns.next(absent, &inner.dice) {
                 core.endpoint.join(now, address);
             }

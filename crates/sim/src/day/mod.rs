@@ -49,6 +49,8 @@ mod program {
 }
 mod readiness;
 mod relays;
+#[cfg(feature = "cluster")]
+mod restarts;
 mod sharing;
 mod sides;
 mod trace;

@@ -14,7 +14,7 @@ use hobnob::{Context, Event, HandleError, Mesh, MeshBuilder};
 use rand::RngExt;
 use tokio::time::{Instant, sleep};
 
-use super::{broadcast, dice::Dice, lookups, trace::Sink};
+use super::{broadcast, dice::Dice, lookups, restarts, trace::Sink};
 use crate::{
     Cluster, Conditions, Fate, NodeId,
     model::{Report, Violation},
@@ -167,6 +167,7 @@ pub(super) fn run(seed: u64, sink: Option<Sink>) -> Report {
     be_alone(&mut cluster, gate, &mut dice, &mut report);
     broadcast::run(seed, &mut dice, &mut report);
     lookups::run(seed, &mut dice, &mut report);
+    restarts::run(seed, &mut dice, &mut report);
 
     report.time = cluster.now();
     report.datagrams = cluster.counters().fate(Fate::Sent);

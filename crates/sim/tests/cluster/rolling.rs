@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
-use hobnob::{Context, HandleError, Mesh};
-use hobnob_sim::{Cluster, Host, Link, NodeId};
+use hobnob::{Context, HandleError, Mesh, MeshBuilder};
+use hobnob_sim::{Cluster, Conditions, Host, Link, NodeId};
 
 /// Does the job whose number it is told, shares that number, and answers.
 const WORK: u16 = 200;
@@ -114,8 +114,9 @@ fn restart(cluster: &mut Cluster, node: NodeId, is_elsewhere: bool) {
 }
 
 /// Restarts all servers so many times, and compares what is left with what was done.
-fn roll(seed: u64, times: u64) {
+fn roll(seed: u64, times: u64, conditions: Conditions) {
     let mut cluster = Cluster::new(seed);
+    cluster.set_conditions(conditions);
     let servers = [(); SERVERS].map(|()| cluster.node("server", serve));
     let gate = cluster.node("gate", |_| async {});
     cluster.run_for(secs(8));
@@ -149,8 +150,97 @@ fn rolling_restarts_under_load_cost_no_job_and_nothing_shared() {
     let wanted = std::env::var("ROLLING_RESTARTS");
     let restarts = wanted.map_or(ROLLS, |text| text.parse().expect("a number"));
     for seed in 0..restarts.div_ceil(ROLLS_OF_A_CLUSTER) {
-        roll(seed, ROLLS_OF_A_CLUSTER);
+        roll(seed, ROLLS_OF_A_CLUSTER, Conditions::LAN);
     }
+}
+
+/// Calls that were made while the server was shown as online are under way for longer than it takes to leave.
+#[test]
+fn rolling_restarts_far_from_the_callers_cost_no_job() {
+    let far = Conditions {
+        latency_min: Duration::from_millis(110),
+        latency_max: Duration::from_millis(120),
+        ..Conditions::LAN
+    };
+    let mut cluster = Cluster::new(1);
+    cluster.set_conditions(far);
+    let [leaves, _] = [(); 2].map(|()| cluster.node("server", serve));
+    let gate = cluster.node("gate", |_| async {});
+    cluster.run_for(secs(8));
+    let sent = cluster.spawn(gate, async |mesh: Mesh| {
+        let mut sends = tokio::task::JoinSet::new();
+        for _ in 0..100 {
+            let server = mesh.pick("server").random().expect("one stays");
+            sends.spawn(mesh.send(WORK, &server, "0").into_future());
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        sends.join_all().await
+    });
+    cluster.run_for(secs(1) / 2);
+    cluster.shutdown(leaves);
+    assert_eq!(cluster.wait(sent).expect("it is up"), vec![Ok(()); 100]);
+    roll(1, 1, far);
+}
+
+/// Three servers, of which the first is the only seed, and an entry that all of them have had for long.
+fn with_one_seed() -> (Cluster, [NodeId; 3]) {
+    let mut cluster = Cluster::new(1);
+    cluster.set_finds_itself(false);
+    let first = cluster.node("server", |_| async {});
+    let address = cluster.address(first);
+    let seeded = move |builder: MeshBuilder| builder.seed(address);
+    let [second, third] = [(); 2].map(|()| cluster.node_with("server", seeded, |_| async {}));
+    write(&cluster.mesh(first), 0..1);
+    cluster.run_for(secs(70));
+    (cluster, [first, second, third])
+}
+
+/// The seed has no seed itself. After its restart it takes itself for a new cluster, and the next server joins that.
+#[test]
+fn a_rolling_restart_with_one_seed_loses_nothing() {
+    let (mut cluster, servers) = with_one_seed();
+    for server in servers {
+        restart(&mut cluster, server, false);
+    }
+    cluster.run_for(secs(10));
+    for server in servers {
+        assert_eq!(cluster.mesh(server).shared().entries().len(), 1);
+    }
+}
+
+#[test]
+fn a_seed_that_was_restarted_is_greeted_soon() {
+    let (mut cluster, [first, ..]) = with_one_seed();
+    restart(&mut cluster, first, false);
+    // The second greeting is due by then. The first one may go into a session with the old process.
+    assert!(cluster.run_until(secs(7), |cluster| !cluster.mesh(first).is_alone()));
+}
+
+#[test]
+fn leaving_waits_for_a_request_of_the_node_to_itself() {
+    let mut cluster = Cluster::new(1);
+    let [leaves, stays] = [(); 2].map(|()| cluster.node("server", serve));
+    cluster.run_for(secs(8));
+    let _asked = cluster.spawn(leaves, async |mesh: Mesh| {
+        mesh.request(WORK, mesh.address(), "6").await.map(drop)
+    });
+    cluster.run_for(secs(1));
+    assert_eq!(cluster.shutdown(leaves).handlers_cut_off, 0);
+    assert!(cluster.mesh(stays).shared().get("6").is_some());
+}
+
+/// A seed answers this late if the first lookup of its name times out.
+#[test]
+fn a_node_whose_seed_answers_late_is_not_synced_before_it_has_the_data() {
+    let (mut cluster, servers) = with_one_seed();
+    let address = cluster.address(servers[0]);
+    let seeded = move |builder: MeshBuilder| builder.seed(address);
+    let late = cluster.node_with("server", seeded, |_| async {});
+    cluster.cut(&[late], &servers);
+    cluster.run_for(secs(7));
+    cluster.heal_all();
+    assert!(cluster.run_until(PATIENCE, |cluster| cluster.mesh(late).is_synced()));
+    assert_eq!(cluster.mesh(late).shared().entries().len(), 1);
 }
 
 /// How many of 200 entries, 6 MB in all, are left after all nodes were restarted behind lines of 100 Mbit/s.

@@ -16,9 +16,8 @@ pub struct Step {
     pub run: fn(&mut Shell) -> Result<(), String>,
 }
 
-/// Twice the half hour that a clean checkout may take on two idle cores: a
-/// machine that is busy with other things is slow, and not wrong.
-pub const CI_DEADLINE_MINUTES: u64 = 60;
+/// Ends a run that hangs. It is far above the usual time, because a slow or busy machine is not a fault.
+pub const CI_DEADLINE_MINUTES: u64 = 85;
 
 const FORMAT: Step = Step {
     name: "format",

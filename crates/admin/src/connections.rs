@@ -54,7 +54,7 @@ pub(crate) async fn serve(
 ) {
     let graceful = GracefulShutdown::new();
     let mut tasks = JoinSet::new();
-    let mut open: Vec<(AbortHandle, Turn)> = Vec::new();
+    let mut open: Vec<(AbortHandle, Progress)> = Vec::new();
     loop {
         let accepted = tokio::select! {
             accepted = socket.accept() => accepted,
@@ -68,7 +68,7 @@ pub(crate) async fn serve(
             let longest = open
                 .iter()
                 .enumerate()
-                .min_by_key(|(_, (_, turn))| turn.rank());
+                .min_by_key(|(_, (_, progress))| progress.rank());
             if let Some((index, _)) = longest {
                 open.swap_remove(index).0.abort();
                 closed.fetch_add(1, Ordering::Relaxed);
@@ -76,10 +76,10 @@ pub(crate) async fn serve(
         }
         match accepted {
             Ok((stream, _)) => {
-                let turn = Turn::new();
+                let progress = Progress::new();
                 let stopping = graceful.watcher();
-                let connection = connection(stream, router.clone(), turn.clone(), stopping);
-                open.push((tasks.spawn(connection), turn));
+                let connection = connection(stream, router.clone(), progress.clone(), stopping);
+                open.push((tasks.spawn(connection), progress));
             }
             Err(_) if is_out_of_descriptors => {
                 // The closed connection frees a descriptor. If there was none to close, other users in this process
@@ -109,10 +109,10 @@ fn is_of_client(error: &io::Error) -> bool {
 async fn connection(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     router: Router,
-    turn: Turn,
+    progress: Progress,
     stopping: Watcher,
 ) {
-    let service = service_fn(|request| exchange(router.clone(), request, turn.clone()));
+    let service = service_fn(|request| exchange(router.clone(), request, progress.clone()));
     let mut http = http1::Builder::new();
     // One request for each connection, because many requests sent at once would take the threads from other clients.
     let served = http.keep_alive(false).max_buf_size(MAX_HEAD_BYTES);
@@ -120,7 +120,7 @@ async fn connection(
     tokio::select! {
         // An error is the client's fault: it hung up, or does not speak HTTP.
         _ = stopping.watch(served) => {}
-        () = turn.overdue() => {}
+        () = progress.overdue() => {}
     }
 }
 
@@ -128,14 +128,14 @@ async fn connection(
 async fn exchange(
     router: Router,
     request: Request<Incoming>,
-    turn: Turn,
+    progress: Progress,
 ) -> Result<Response, Infallible> {
-    turn.begin(if request.body().is_end_stream() {
+    progress.begin(if request.body().is_end_stream() {
         Step::Working
     } else {
         Step::Receiving
     });
-    let reading = turn.clone();
+    let reading = progress.clone();
     let request = request.map(|body| {
         watch(Body::new(body), move |polled| {
             if let Poll::Ready(None) = polled {
@@ -144,15 +144,15 @@ async fn exchange(
         })
     });
     let response = TowerToHyperService::new(router).call(request).await?;
-    turn.begin(Step::Answering);
+    progress.begin(Step::Answering);
     // The time limit covers a whole answer of known length, but only each part of a stream.
     if response.headers().contains_key(header::CONTENT_LENGTH) {
         return Ok(response);
     }
     Ok(response.map(|body| {
         watch(body, move |polled| match polled {
-            Poll::Pending => turn.begin(Step::Streaming),
-            Poll::Ready(_) => turn.begin(Step::Answering),
+            Poll::Pending => progress.begin(Step::Streaming),
+            Poll::Ready(_) => progress.begin(Step::Answering),
         })
     }))
 }
@@ -172,9 +172,9 @@ enum Step {
 
 /// The current step of a connection, and since when.
 #[derive(Clone, Debug)]
-struct Turn(Arc<Mutex<(Step, Instant)>>);
+struct Progress(Arc<Mutex<(Step, Instant)>>);
 
-impl Turn {
+impl Progress {
     fn new() -> Self {
         Self(Arc::new(Mutex::new((Step::Receiving, Instant::now()))))
     }

@@ -90,9 +90,9 @@ impl Endpoint {
         let staying =
             others.filter(|node| !node.state.is_gone() && node.state != gossip::NodeState::Offline);
         let staying: Vec<SocketAddr> = staying.map(|node| node.addr()).collect();
-        let is_held = self.shared.hand_on(now, &staying);
+        let is_copied = self.shared.hand_on(now, &staying);
         self.follow_up(now);
-        match is_held {
+        match is_copied {
             true => Handover::Done,
             false if staying.is_empty() => Handover::NobodyStays,
             false => Handover::UnderWay,

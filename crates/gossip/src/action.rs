@@ -6,7 +6,7 @@ use hobnob_wire::Instant;
 
 use crate::{event::Event, identity::Life, payload::Item};
 
-/// Something that one part has decided, but that other parts must carry out. [`Gossip`](crate::Gossip) does that.
+/// Something that one part has decided, but that other parts must carry out. The `gossip` module does that.
 #[derive(Debug)]
 pub(crate) enum Action {
     /// Report an event to the user.

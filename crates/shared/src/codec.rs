@@ -50,7 +50,7 @@ pub(crate) enum Kind {
     Summary = 3,
     Done = 4,
     Offer = 5,
-    Held = 6,
+    Copied = 6,
     Large = 7,
 }
 
@@ -63,7 +63,7 @@ impl Kind {
             Self::Summary,
             Self::Done,
             Self::Offer,
-            Self::Held,
+            Self::Copied,
             Self::Large,
         ];
         r.one_of("shared kind", 0, &all)

@@ -45,7 +45,7 @@ impl SharedData {
             Kind::Summary => self.on_summary(from, &mut r)?,
             Kind::Done => self.on_done(from, &mut r)?,
             Kind::Offer => self.on_offer(from, &mut r)?,
-            Kind::Held => self.on_held(&mut r)?,
+            Kind::Copied => self.on_copied(&mut r)?,
             Kind::Large => self.on_large(from, &mut r)?,
         }
         Ok(())

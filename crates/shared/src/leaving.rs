@@ -4,7 +4,7 @@
 //!  leaves                             stays
 //!    │ offer 7 ────────────────────────► │
 //!    │ ◄─────── asks as always, and gets │ what it lacks
-//!    │ ◄───────────────────────── held 7 ┘
+//!    │ ◄─────────────────────── copied 7 ┘
 //! ```
 
 use alloc::{collections::BTreeMap, vec::Vec};
@@ -34,7 +34,7 @@ struct Offer {
     number: u32,
     /// The peers that got the offer, and until when this node waits for their answer.
     to: BTreeMap<SocketAddr, Instant>,
-    is_held: bool,
+    is_copied: bool,
 }
 
 impl SharedData {
@@ -51,7 +51,7 @@ impl SharedData {
             has_new: true,
             offer: None,
         });
-        if leaving.offer.take_if(|offer| offer.is_held).is_some() {
+        if leaving.offer.take_if(|offer| offer.is_copied).is_some() {
             return true;
         }
         if leaving.offer.is_none() && !leaving.has_new {
@@ -61,7 +61,7 @@ impl SharedData {
         let offer = leaving.offer.get_or_insert_with(|| Offer {
             number: self.sync.numbers.next(),
             to: BTreeMap::new(),
-            is_held: false,
+            is_copied: false,
         });
         let is_open =
             |to: &SocketAddr, until: &mut Instant| *until > self.now && staying.contains(to);
@@ -97,12 +97,12 @@ impl SharedData {
     }
 
     /// Handles a peer's confirmation that it has all that it was offered.
-    pub(crate) fn on_held(&mut self, r: &mut Reader<'_>) -> Read {
+    pub(crate) fn on_copied(&mut self, r: &mut Reader<'_>) -> Read {
         let number = r.u32("shared number")?;
-        r.finish("shared held")?;
+        r.finish("shared copied")?;
         let leaving = self.sync.leaving.as_mut();
         if let Some(offer) = leaving.and_then(|leaving| leaving.offer.as_mut()) {
-            offer.is_held |= offer.number == number;
+            offer.is_copied |= offer.number == number;
         }
         Ok(())
     }
@@ -116,7 +116,7 @@ impl SharedData {
         self.sync.leavers.remove(&ask.with);
         let has_all = !ask.lacks_some && self.sync.leaving.is_none();
         if let Some(number) = offer.filter(|_| has_all) {
-            let payload = compose(Kind::Held, |w| w.u32(number));
+            let payload = compose(Kind::Copied, |w| w.u32(number));
             self.outbox.push(ask.with, payload);
         }
     }

@@ -29,7 +29,12 @@ async fn connect(request: &str) -> (DuplexStream, GracefulShutdown) {
         .route("/large", get("x".repeat(1 << 20)));
     let (mut client, server) = duplex(1_024);
     let graceful = GracefulShutdown::new();
-    tokio::spawn(connection(server, router, Turn::new(), graceful.watcher()));
+    tokio::spawn(connection(
+        server,
+        router,
+        Progress::new(),
+        graceful.watcher(),
+    ));
     client
         .write_all(request.as_bytes())
         .await

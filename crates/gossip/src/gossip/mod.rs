@@ -1,8 +1,9 @@
 //! The membership core: its public API, and how its parts work together.
 //!
 //! The parts are this node's own record ([`OwnNode`]), the [`Directory`], the failure [`Detector`] and [`Spreading`].
-//! Their fields are private, and no part uses this module. All of them read the directory. If one part finds something
-//! out that others must react to, this module passes it on.
+//! Their fields are private, and no part uses this module. The directory is lent to the others: all read it, and the
+//! detector notes there which nodes are suspects. If one part finds something out that others must react to, this
+//! module passes it on.
 
 mod follow_up;
 mod forgetting;

@@ -4,7 +4,7 @@
 //! At one address the latest generation counts. A node that hears of a later generation than its own defends its
 //! address: it takes a still later one. Often that is the end of it. The other generation may belong to an earlier run
 //! of the same process, whose clock was ahead, or a member made it up. If more generations follow, the address is
-//! *contested*, and messages from members cannot settle that. The owner of [`Gossip`](crate::Gossip) then asks members
+//! *contested*, and messages from members cannot settle that. The endpoint then asks members
 //! which process they reach at the address, and keeps or yields it.
 //!
 //! IPv4 hosts settle conflicts in a similar way (RFC 5227, section 2.4).
@@ -55,7 +55,7 @@ pub(super) struct Address {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Standing {
     #[default]
-    Held,
+    Kept,
     /// Other members have to be asked which process they reach there.
     Contested,
     /// Another process has the address.
@@ -64,7 +64,7 @@ enum Standing {
 
 impl Address {
     pub(super) fn next(&self) -> Option<Instant> {
-        self.won_at.filter(|_| self.standing == Standing::Held)
+        self.won_at.filter(|_| self.standing == Standing::Kept)
     }
 
     pub(super) fn is_yielded(&self) -> bool {
@@ -103,7 +103,7 @@ impl OwnNode {
     /// that it has heard of at its address.
     pub(crate) fn keep_address(&mut self, now: Instant) -> Vec<Action> {
         let was_yielded = self.address.is_yielded();
-        self.address.standing = Standing::Held;
+        self.address.standing = Standing::Kept;
         self.defend_no_more(now);
         let seen = self.address.latest.max(self.record.life.generation);
         let renewed = self.life_above(seen).map(Action::Renew);
@@ -131,7 +131,7 @@ impl OwnNode {
         let period = self.config.probe_period;
         let own = &mut self.address;
         own.latest = own.latest.max(seen);
-        if own.standing != Standing::Held {
+        if own.standing != Standing::Kept {
             return None;
         }
         if self.has_company {

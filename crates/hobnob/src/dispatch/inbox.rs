@@ -13,7 +13,7 @@ use tokio::{task::AbortHandle, time::timeout_at};
 use super::{
     chain::{self, Answered},
     laps::Laps,
-    streams::{self, HeldPlace, Job},
+    streams::{self, Job, JobPlace},
 };
 use crate::{
     driver::{Inner, Submission},
@@ -127,7 +127,7 @@ pub(crate) fn run(
             let job = Job {
                 command,
                 work: chain::run_all(chain.clone(), 0, context, payload),
-                place: HeldPlace::Incoming(IncomingPlace::new(mesh)),
+                place: JobPlace::Incoming(IncomingPlace::new(mesh)),
             };
             let handled = streams::run_inline(laps, (sender, stream), job);
             Some(Submission::Handled(handled))

@@ -12,7 +12,7 @@ use super::{
     chain,
     inbox::{answer_too_large, run_rest},
     laps::AtWork,
-    streams::{self, HeldPlace, Job},
+    streams::{self, Job, JobPlace},
 };
 use crate::{calls::Outbound, error::RequestError, handler::Context, mesh::Mesh};
 
@@ -83,7 +83,7 @@ pub(crate) fn send(
         let job = Job {
             command,
             work,
-            place: HeldPlace::Local(place),
+            place: JobPlace::Local(place),
         };
         streams::run_in_task(mesh, (mesh.address(), stream), job);
         return Ok(());

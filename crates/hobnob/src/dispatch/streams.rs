@@ -34,11 +34,11 @@ pub(super) struct Job {
     pub(super) command: u16,
     /// Runs the handlers. It is first polled when it is the message's turn.
     pub(super) work: BoxFuture<'static, ()>,
-    pub(super) place: HeldPlace,
+    pub(super) place: JobPlace,
 }
 
 /// The place that a message holds until its handlers have ended.
-pub(super) enum HeldPlace {
+pub(super) enum JobPlace {
     Incoming(IncomingPlace),
     Local(#[expect(dead_code, reason = "held for its drop")] Place),
 }
@@ -136,7 +136,7 @@ impl Drop for Busy {
     }
 }
 
-impl HeldPlace {
+impl JobPlace {
     /// Returns whether the caller must free the place. It does so for several messages at once.
     fn leave_to_caller(self) -> bool {
         match self {

@@ -32,9 +32,8 @@ pub fn check(shell: &mut Shell) -> Result<(), String> {
     let rules = shell.root.join(RULES);
     shell.run(Command::new(&promtool).args(["check", "rules"]).arg(rules))?;
     let tests = folder.join("troubles.json");
-    let example = ["run", "--locked", "--package", "hobnob-admin"];
-    let program = ["--example", "troubles", "--", &tests.to_string_lossy()];
-    shell.cargo(&[&example[..], &program].concat())?;
+    let troubles = shell.programs()?.join("examples/troubles");
+    shell.run(Command::new(troubles).arg(&tests))?;
     shell.run(Command::new(&promtool).args(["test", "rules"]).arg(tests))
 }
 

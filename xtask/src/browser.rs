@@ -30,7 +30,7 @@ pub fn check(shell: &mut Shell) -> Result<(), String> {
         shell.note(format!("dashboard not tested in a browser: {obstacle}"));
         return Ok(());
     }
-    shell.cargo(&["build", "--locked", "--package", "hobnob-cli"])?;
+    let hobnob = shell.programs()?.join("hobnob");
     let target = Metadata::load(&shell.root)?.target_directory;
     let tests = shell.root.join(TESTS);
     let modules = target.join("browser");
@@ -39,7 +39,7 @@ pub fn check(shell: &mut Shell) -> Result<(), String> {
     run.args(["--test-reporter=spec", "all.js"])
         .current_dir(tests)
         .env("NODE_PATH", modules.join("node_modules"))
-        .env("HOBNOB", target.join("debug/hobnob"));
+        .env("HOBNOB", hobnob);
     match shell.test(&mut run)? {
         Tally { passed: 0, .. } => Err("no test ran".to_owned()),
         Tally { .. } => Ok(()),

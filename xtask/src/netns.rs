@@ -4,7 +4,10 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::process;
-use crate::runner::{Shell, cargo};
+use crate::runner::Shell;
+
+/// It is built with debug assertions, so a core that finds itself in an impossible state ends its process.
+const PROGRAM: &str = "hobnob-netns";
 
 /// Runs it where it can be run; says why not elsewhere. Installs nothing.
 ///
@@ -12,11 +15,12 @@ use crate::runner::{Shell, cargo};
 ///
 /// If it does not build, or something was violated.
 pub fn check(shell: &mut Shell) -> Result<(), String> {
-    match obstacle(&shell.root, &[])? {
+    let program = shell.programs()?.join(PROGRAM);
+    match obstacle(&program, &[])? {
         Some(reason) => shell.note(format!(
             "netns skipped: {reason}; the simulator and the tests over loopback do not need it"
         )),
-        None => run(shell)?,
+        None => shell.run(Command::new(program).arg("run"))?,
     }
     Ok(())
 }
@@ -27,33 +31,16 @@ pub fn check(shell: &mut Shell) -> Result<(), String> {
 ///
 /// As [`check`], and if it can't be run here: why not.
 pub fn chore(shell: &mut Shell) -> Result<(), String> {
-    match obstacle(&shell.root, &["--install"])? {
+    let program = shell.programs()?.join(PROGRAM);
+    match obstacle(&program, &["--install"])? {
         Some(reason) => Err(format!("skipped: {reason}")),
-        None => run(shell),
+        None => shell.run(Command::new(program).arg("run")),
     }
 }
 
 /// Why it can't be run here, in the words of the program itself.
-fn obstacle(root: &Path, how: &[&str]) -> Result<Option<String>, String> {
-    let answer = process::capture(program(root).arg("probe").args(how))?;
+fn obstacle(program: &Path, how: &[&str]) -> Result<Option<String>, String> {
+    let answer = process::capture(Command::new(program).arg("probe").args(how))?;
     let reason = answer.trim();
     Ok((!reason.is_empty()).then(|| reason.to_owned()))
-}
-
-fn run(shell: &mut Shell) -> Result<(), String> {
-    shell.run(program(&shell.root).arg("run"))
-}
-
-/// Built with debug assertions: what a core thinks impossible ends the process that saw it.
-fn program(root: &Path) -> Command {
-    let mut command = cargo(root);
-    command.args([
-        "run",
-        "--quiet",
-        "--locked",
-        "--package",
-        "hobnob-netns",
-        "--",
-    ]);
-    command
 }

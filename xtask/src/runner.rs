@@ -7,6 +7,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::finding::Finding;
+use crate::metadata::Metadata;
 use crate::process;
 use crate::steps::Step;
 use crate::tally::Tally;
@@ -44,6 +45,10 @@ pub fn cargo(root: &Path) -> Command {
     let mut command =
         Command::new(std::env::var_os("CARGO").unwrap_or_else(|| OsString::from("cargo")));
     command.current_dir(root);
+    if std::env::var_os("CI").is_some() {
+        // A build server compiles each crate once, so the state for incremental builds only costs time.
+        command.env("CARGO_PROFILE_DEV_INCREMENTAL", "false");
+    }
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         let ours = [
@@ -87,6 +92,17 @@ impl Shell {
     /// The command line, and what became of it.
     pub fn cargo(&mut self, args: &[&str]) -> Result<(), String> {
         self.run(cargo(&self.root).args(args))
+    }
+
+    /// Builds all programs and examples as the tests do, and returns their folder. To build one package alone would
+    /// select other features of the dependencies, and compile everything again.
+    ///
+    /// # Errors
+    ///
+    /// If they do not build.
+    pub fn programs(&mut self) -> Result<PathBuf, String> {
+        self.cargo(&["build", "--locked", "--workspace", "--bins", "--examples"])?;
+        Ok(Metadata::load(&self.root)?.target_directory.join("debug"))
     }
 
     /// Runs `command`, which may be cargo with an environment of its own.

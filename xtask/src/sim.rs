@@ -24,6 +24,9 @@ const MEMBERSHIP: &str = "membership";
 /// Seeds of each row of the small table in `cargo xtask ci`.
 const CI_MEMBERSHIP_SEEDS: u64 = 3;
 
+/// The features that some scenarios need. `cargo xtask ci` builds the simulator once, with these.
+const ALL_FEATURES: &str = "cluster";
+
 /// What `--sabotage` alone stands for.
 const ALL_FAULTS: &str = "all";
 
@@ -188,10 +191,10 @@ pub fn run(shell: &mut Shell, options: &Options) -> Result<(), String> {
 /// As [`run`].
 pub fn check(shell: &mut Shell) -> Result<(), String> {
     let scenarios = [("any", CI_SEEDS)];
+    let runner = build(shell, PROGRAM, ALL_FEATURES)?;
     for (scenario, seeds) in scenarios.iter().chain(CI_OTHERS) {
-        let runner = build(shell, PROGRAM, features(scenario))?;
         let arguments = ["--scenario", scenario, "--seeds", seeds];
-        shell.run(Command::new(runner).args(arguments))?;
+        shell.run(Command::new(&runner).args(arguments))?;
     }
     Ok(())
 }
@@ -211,14 +214,14 @@ pub fn check_membership(shell: &mut Shell) -> Result<(), String> {
         jobs: None,
         verbose: false,
     };
-    let program = build(shell, MEMBERSHIP, "")?;
+    let program = build(shell, MEMBERSHIP, ALL_FEATURES)?;
     shell.run(Command::new(program).args(options.arguments()))
 }
 
 /// Features of the simulator that a scenario needs. The others are built without the facade, which is much quicker.
 pub fn features(scenario: &str) -> &'static str {
     match scenario {
-        "program" | "blocking" => "cluster",
+        "program" | "blocking" => ALL_FEATURES,
         _ => "",
     }
 }

@@ -49,19 +49,16 @@ pub(super) async fn readyz(
 
 /// Returns why a condition is not met.
 fn missing(mesh: &Mesh, condition: &str) -> String {
-    let is_own =
-        |why: &Incompatibility| matches!(why, Incompatibility::Address { is_own: true, .. });
-    let unreachable = mesh.incompatible().into_iter().find(|(_, why)| is_own(why));
-    if let ("joined" | "synced", None, Some((by, why))) = (condition, mesh.refusal(), unreachable) {
-        return format!("{by}: {why}");
-    }
-    let reason = match condition {
-        "joined" => match mesh.refusal() {
-            Some(refusal) => return refusal.to_string(),
-            None => "no seed has answered yet; after 10 seconds the node goes on alone",
-        },
-        "synced" => "the node has not got all shared data yet",
-        "declared" => "the program has not said yet that it is ready",
+    let unreachable = mesh
+        .incompatible()
+        .into_iter()
+        .find(|(_, why)| matches!(why, Incompatibility::Address { is_own: true, .. }));
+    let reason = match (condition, mesh.refusal(), unreachable) {
+        ("joined", Some(refusal), _) => return refusal.to_string(),
+        ("joined" | "synced", None, Some((by, why))) => return format!("{by}: {why}"),
+        ("joined", ..) => "no seed has answered yet; after 10 seconds the node goes on alone",
+        ("synced", ..) => "the node has not got all shared data yet",
+        ("declared", ..) => "the program has not said yet that it is ready",
         _ => "the node is leaving",
     };
     reason.to_owned()

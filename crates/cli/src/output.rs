@@ -59,6 +59,14 @@ pub(crate) fn json(value: &impl Serialize) -> Result<(), Failure> {
     line(&serde_json::to_string_pretty(value).map_err(no_json)?)
 }
 
+/// Writes the result of a command: `value` as one line of JSON, or `text` for a person.
+pub(crate) fn result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
+    match format {
+        Format::Json => json_line(value),
+        Format::Table => line(text),
+    }
+}
+
 fn no_json(error: impl std::error::Error) -> Failure {
     Failure::runtime(format!("cannot write JSON: {error}"))
 }

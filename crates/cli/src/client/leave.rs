@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::Admin;
 use crate::args::Target;
 use crate::failure::Failure;
-use crate::output::{self, Format, printable};
+use crate::output::{self, printable};
 use hobnob::NodeState;
 use hobnob_admin::api::{LeaveBody, Left, Member};
 
@@ -19,48 +19,32 @@ pub(super) async fn leave(node: Option<String>, target: &Target) -> Result<(), F
     if let Some(node) = node
         && let Some(gone) = another(&admin, node).await?
     {
-        match target.output {
-            Format::Json => output::json_line(&gone)?,
-            Format::Table => {
-                output::line(&format!("{} has {}", printable(&gone.label()), gone.state))?;
-            }
-        }
+        let text = format!("{} has {}", printable(&gone.label()), gone.state);
+        output::result(target.output, &gone, &text)?;
         let has_left = gone.state == NodeState::Left.as_str();
-        return if has_left {
-            Ok(())
-        } else {
-            Err(Failure::Reported)
-        };
+        return has_left.then_some(()).ok_or(Failure::Reported);
     }
     let answer = admin.post::<Left>("/leave", &LeaveBody::default()).await?;
-    let report = answer.value;
-    if target.output == Format::Json {
-        return output::json_line(&report);
-    }
-    let Left {
-        confirmed, peers, ..
-    } = report;
-    output::line(&format!("left; {confirmed} of {peers} nodes confirmed it"))?;
-    let outstanding = report.permits_outstanding;
-    if outstanding > 0 {
-        output::line(&format!(
-            "{outstanding} clients or rooms had not moved in time"
-        ))?;
-    }
-    let cut_off = report.handlers_cut_off;
-    if cut_off > 0 {
-        output::line(&format!("{cut_off} handlers had not ended in time"))?;
-    }
-    if !report.flushed {
-        output::line("some sends had not been delivered in time")?;
-    }
-    let left_behind = report.shared_left_behind;
-    if left_behind > 0 {
-        output::line(&format!(
-            "{left_behind} shared keys and counters may be lost: no remaining node has confirmed a full copy"
-        ))?;
-    }
-    Ok(())
+    output::result(target.output, &answer.value, &told(&answer.value))
+}
+
+/// Returns the report of a node that has left, for a person.
+fn told(report: &Left) -> String {
+    const LOST: &str =
+        "shared keys and counters may be lost: no remaining node has confirmed a full copy";
+    let (confirmed, peers) = (report.confirmed, report.peers);
+    let count = |count: usize, what| (count > 0).then(|| format!("{count} {what}"));
+    let lines = [
+        Some(format!("left; {confirmed} of {peers} nodes confirmed it")),
+        count(
+            report.permits_outstanding,
+            "clients or rooms had not moved in time",
+        ),
+        count(report.handlers_cut_off, "handlers had not ended in time"),
+        (!report.flushed).then(|| "some sends had not been delivered in time".to_owned()),
+        count(report.shared_left_behind, LOST),
+    ];
+    Vec::from_iter(lines.into_iter().flatten()).join("\n")
 }
 
 /// Makes a node leave that is not the one that is asked, and waits until it is gone. Returns `None`, and does nothing, if

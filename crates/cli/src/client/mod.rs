@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 
 use crate::args::{ClientCommand, Target};
 use crate::failure::Failure;
-use crate::output::{self, Format};
+use crate::output;
 pub(crate) use events::describe;
 use hobnob_admin::api::{JoinBody, TakenBody};
 pub(crate) use http::{Admin, Lines};
@@ -41,30 +41,20 @@ pub(crate) async fn run(command: ClientCommand) -> Result<(), Failure> {
 async fn join(seed: String, target: &Target) -> Result<(), Failure> {
     let body = JoinBody { seed };
     Admin::of(target)?.post::<()>("/join", &body).await?;
-    if target.output == Format::Json {
-        return output::json_line(&body);
-    }
-    output::line(&format!(
-        "greets {}; `hobnob members` shows who is there",
-        output::printable(&body.seed)
-    ))
+    let seed = output::printable(&body.seed);
+    let text = format!("greets {seed}; `hobnob members` shows who is there");
+    output::result(target.output, &body, &text)
 }
 
 async fn taken(node: String, taken: bool, target: &Target) -> Result<(), Failure> {
     let body = TakenBody { node, taken };
     Admin::of(target)?.post::<()>("/taken", &body).await?;
-    if target.output == Format::Json {
-        return output::json_line(&body);
-    }
-    let clients = if taken {
-        "no new clients"
-    } else {
-        "new clients again"
+    let node = output::printable(&body.node);
+    let text = match taken {
+        true => format!("{node} takes no new clients"),
+        false => format!("{node} takes new clients again"),
     };
-    output::line(&format!(
-        "{} takes {clients}",
-        output::printable(&body.node)
-    ))
+    output::result(target.output, &body, &text)
 }
 
 /// Formats a node's name and address for people.

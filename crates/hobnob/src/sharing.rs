@@ -422,8 +422,9 @@ impl Inner {
     }
 }
 
-/// How long the last node looks for others: enough for a handshake and a join over a long distance.
-const SEEKS_FOR: Duration = Duration::from_secs(1);
+/// How long the last node looks for others. If a seed was down a moment ago, the next hello to it may be a second away,
+/// and the join comes after that.
+const SEEKS_FOR: Duration = Duration::from_secs(3);
 
 /// Lets a node that stays copy all shared data. Returns how many keys and counters may be lost: 0 if a node has
 /// confirmed that it has everything.

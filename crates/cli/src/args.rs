@@ -268,12 +268,8 @@ pub(crate) struct DevArgs {
 }
 
 fn event_kind() -> impl TypedValueParser<Value = EventKind> {
-    let kind_of = |name: String| {
-        let mut kinds = EventKind::ALL.into_iter();
-        kinds.find(|kind| kind.name() == name)
-    };
     PossibleValuesParser::new(EventKind::ALL.map(EventKind::name))
-        .map(move |name| kind_of(name).expect("one of those names"))
+        .try_map(|name: String| serde_json::from_value::<EventKind>(name.into()))
 }
 
 /// Parses the command line. Returns `None` if it only asked for help or the version, which is then printed.

@@ -8,9 +8,6 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use super::keys::{KEYS, Key, Kind};
 use super::settings::{Setting, Settings};
 
-const CONFIG: &str = "config";
-const EXIT_WITH_STDIN: &str = "exit-with-stdin";
-
 const AFTER_HELP: &str = "\
 A flag goes before its variable, a variable before the file, the file before the default.
 The file's keys are the flags with '_' for '-'; there, 'seeds' is an array of strings and
@@ -18,35 +15,28 @@ The file's keys are the flags with '_' for '-'; there, 'seeds' is an array of st
 \"hobnob=debug\" [default: warn].";
 
 /// The arguments of `hobnob node`, not checked yet.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Args)]
+#[command(after_help = AFTER_HELP)]
 pub(crate) struct NodeArgs {
+    #[command(flatten)]
     pub(super) settings: Settings,
+    /// Read settings from this TOML file
+    #[arg(
+        long,
+        value_name = "FILE",
+        env = "HOBNOB_CONFIG",
+        hide_env_values = true
+    )]
     pub(super) config: Option<PathBuf>,
-    /// Whether the node leaves when its stdin ends, as it does after a signal. A parent process that holds the other
-    /// end of stdin then cannot leave nodes behind.
+    // Whether the node leaves when its stdin ends, as it does after a signal. A parent process that holds the other
+    // end of stdin then cannot leave nodes behind.
+    #[arg(long, hide = true)]
     pub(crate) exit_with_stdin: bool,
 }
 
-impl Args for NodeArgs {
+impl Args for Settings {
     fn augment_args(command: Command) -> Command {
-        let command = command
-            .after_help(AFTER_HELP)
-            .args(KEYS.iter().map(flag))
-            .arg(
-                Arg::new(CONFIG)
-                    .long(CONFIG)
-                    .env("HOBNOB_CONFIG")
-                    .hide_env_values(true)
-                    .value_name("FILE")
-                    .value_parser(clap::value_parser!(PathBuf))
-                    .help("Read settings from this TOML file"),
-            );
-        command.arg(
-            Arg::new(EXIT_WITH_STDIN)
-                .long(EXIT_WITH_STDIN)
-                .action(ArgAction::SetTrue)
-                .hide(true),
-        )
+        command.args(KEYS.iter().map(flag))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -54,20 +44,15 @@ impl Args for NodeArgs {
     }
 }
 
-impl FromArgMatches for NodeArgs {
+impl FromArgMatches for Settings {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut settings = Settings::default();
+        let mut settings = Self::default();
         for key in KEYS {
             if let Some(setting) = given(key, matches) {
                 settings.set(key.name, setting);
             }
         }
-        let config = matches.get_one::<PathBuf>(CONFIG).cloned();
-        Ok(Self {
-            settings,
-            config: config.filter(|path| !path.as_os_str().is_empty()),
-            exit_with_stdin: matches.get_flag(EXIT_WITH_STDIN),
-        })
+        Ok(settings)
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

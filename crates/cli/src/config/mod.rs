@@ -43,7 +43,8 @@ impl NodeConfig {
     /// [`Failure::Usage`], which names the origin of the wrong value.
     pub(crate) fn load(args: &NodeArgs) -> Result<Self, Failure> {
         let mut settings = args.settings.clone();
-        if let Some(path) = &args.config {
+        let config = args.config.as_ref();
+        if let Some(path) = config.filter(|path| !path.as_os_str().is_empty()) {
             settings.fill_from(file::read(path)?);
         }
         let admin = settings.one("admin", parse::address)?;

@@ -33,12 +33,9 @@ pub(crate) struct ReadyLine {
 /// [`Failure::Usage`] for a wrong configuration, [`Failure::Runtime`] if the node or its admin endpoint cannot start.
 pub(crate) async fn run(args: &NodeArgs) -> Result<(), Failure> {
     let config = NodeConfig::load(args)?;
+    let not_bound = |reason: String| Failure::runtime(config.settings.told("admin", &reason));
     let listener = match config.admin {
-        Some(address) => Some(
-            Listener::bind(address)
-                .await
-                .map_err(|reason| Failure::runtime(config.settings.told("admin", &reason)))?,
-        ),
+        Some(address) => Some(Listener::bind(address).await.map_err(not_bound)?),
         None => None,
     };
     // The start may wait for a name server. The first process of a container gets only the signals that it catches.

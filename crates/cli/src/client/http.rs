@@ -127,9 +127,6 @@ impl Admin {
     /// Follows a stream of lines.
     pub(crate) async fn follow(&self, path: &str) -> Result<Lines, Failure> {
         let response = self.call(Method::GET, path, Bytes::new()).await?;
-        if !response.status().is_success() {
-            return Err(self.refused(response).await);
-        }
         Ok(Lines {
             body: response.into_body(),
             buffer: BytesMut::new(),
@@ -137,6 +134,7 @@ impl Admin {
         })
     }
 
+    /// Returns the response if it is a success.
     async fn call(
         &self,
         method: Method,
@@ -167,7 +165,9 @@ impl Admin {
             headers.insert(header::AUTHORIZATION, authorization.clone());
         }
         match timeout(patience, sender.send_request(request)).await {
-            Ok(response) => response.map_err(|error| self.broken(error)),
+            Ok(Ok(response)) if response.status().is_success() => Ok(response),
+            Ok(Ok(refusal)) => Err(self.refused(refusal).await),
+            Ok(Err(error)) => Err(self.broken(error)),
             Err(_) => Err(self.broken("it does not answer; is it a node's?")),
         }
     }
@@ -187,9 +187,6 @@ impl Admin {
         &self,
         response: Response<Incoming>,
     ) -> Result<Answer<T>, Failure> {
-        if !response.status().is_success() {
-            return Err(self.refused(response).await);
-        }
         let (head, body) = response.into_parts();
         let bytes = self.read(body).await?;
         let value = serde_json::from_slice(&bytes).map_err(|error| self.broken(error))?;

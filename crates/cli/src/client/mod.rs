@@ -2,7 +2,6 @@
 
 mod call;
 mod events;
-mod forget;
 mod http;
 mod leave;
 mod members;
@@ -14,7 +13,7 @@ use crate::args::{ClientCommand, Target};
 use crate::failure::Failure;
 use crate::output;
 pub(crate) use events::describe;
-use hobnob_admin::api::{JoinBody, TakenBody};
+use hobnob_admin::api::{ForgetBody, ForgottenBody, JoinBody, TakenBody};
 pub(crate) use http::{Admin, Lines};
 
 /// Runs a command to its end.
@@ -28,7 +27,7 @@ pub(crate) async fn run(command: ClientCommand) -> Result<(), Failure> {
         ClientCommand::Incompatible(target) => members::incompatible(&target).await,
         ClientCommand::Stats(target) => members::stats(&target).await,
         ClientCommand::Why { node, target } => why::why(&node, &target).await,
-        ClientCommand::Forget { node, target } => forget::forget(node, &target).await,
+        ClientCommand::Forget { node, target } => forget(node, &target).await,
         ClientCommand::Join { seed, target } => join(seed, &target).await,
         ClientCommand::Taken { node, undo, target } => taken(node, !undo, &target).await,
         ClientCommand::Leave { node, target } => leave::leave(node, &target).await,
@@ -36,6 +35,15 @@ pub(crate) async fn run(command: ClientCommand) -> Result<(), Failure> {
         ClientCommand::Request(args) => call::request(args).await,
         ClientCommand::Send(args) => call::send(args).await,
     }
+}
+
+async fn forget(node: String, target: &Target) -> Result<(), Failure> {
+    let admin = Admin::of(target)?;
+    let answer = admin.post("/forget", &ForgetBody { node }).await?;
+    let forgotten: ForgottenBody = answer.value;
+    let who = named(forgotten.name.as_deref(), forgotten.address);
+    let text = format!("forgot {who}, which had {}", forgotten.state);
+    output::result(target.output, &forgotten, &text)
 }
 
 async fn join(seed: String, target: &Target) -> Result<(), Failure> {

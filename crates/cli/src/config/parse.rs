@@ -24,8 +24,7 @@ pub(crate) fn address(text: &str) -> Result<SocketAddr, String> {
 
 /// A number of seconds above 0, fractions allowed.
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
-    let duration = text.parse().ok().and_then(duration);
-    let positive = duration.filter(|duration| !duration.is_zero());
+    let positive = duration(text).filter(|duration| !duration.is_zero());
     positive.ok_or_else(|| {
         format!("{text:?} is not a number of seconds above 0 and up to {MAX_SECONDS}, such as 2.5")
     })
@@ -33,16 +32,15 @@ pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
 
 /// A number of seconds from 0, fractions allowed.
 pub(super) fn pause(text: &str) -> Result<Duration, String> {
-    let duration = text.parse().ok().and_then(duration);
-    duration.ok_or_else(|| {
+    duration(text).ok_or_else(|| {
         format!("{text:?} is not a number of seconds from 0 to {MAX_SECONDS}, such as 2.5")
     })
 }
 
-/// Returns a duration from a number of seconds from 0 to a day. `None` for any other number.
-fn duration(seconds: f64) -> Option<Duration> {
-    let in_range = seconds <= MAX_SECONDS;
-    in_range.then(|| Duration::try_from_secs_f64(seconds).ok())?
+/// Returns a duration from a number of seconds from 0 to a day. `None` for any other text.
+fn duration(text: &str) -> Option<Duration> {
+    let seconds = text.parse::<f64>().ok().filter(|it| *it <= MAX_SECONDS)?;
+    Duration::try_from_secs_f64(seconds).ok()
 }
 
 pub(super) fn bytes(text: &str) -> Result<usize, String> {

@@ -6,7 +6,7 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use crate::client::describe;
-use hobnob_admin::api::{EventKind, EventLine};
+use hobnob_admin::api::{EventKind, EventLine, SendReport};
 
 /// How many notes are kept: more than fit on a screen.
 const MAX_NOTES: usize = 256;
@@ -58,15 +58,8 @@ pub(super) struct Round {
     pub(super) from: usize,
     /// The requests for an echo: the other node, and the round trip or the error.
     pub(super) echoes: Vec<(usize, Result<Duration, String>)>,
-    pub(super) sent: Option<Sent>,
-}
-
-/// The result of a message to all nodes of a type.
-#[derive(Debug)]
-pub(super) struct Sent {
-    pub(super) node_type: String,
-    pub(super) delivered: usize,
-    pub(super) failed: usize,
+    /// The type of the nodes that were sent a message, and the result.
+    pub(super) sent: Option<(String, SendReport)>,
 }
 
 /// The phase of the demonstration.
@@ -142,7 +135,8 @@ pub(super) struct Board {
     pub(super) keeps_to_the_story: bool,
     /// The row that actions apply to.
     pub(super) chosen: usize,
-    wish: Option<Wish>,
+    /// What was asked for and is not done yet.
+    pub(super) wish: Option<Wish>,
 }
 
 impl Board {
@@ -152,14 +146,6 @@ impl Board {
             rows,
             ..Self::default()
         }
-    }
-
-    pub(super) const fn has_wish(&self) -> bool {
-        self.wish.is_some()
-    }
-
-    pub(super) const fn take_wish(&mut self) -> Option<Wish> {
-        self.wish.take()
     }
 
     /// Notes an action on a node, so that the node's end counts as expected, and the time until the others notice can
@@ -318,12 +304,9 @@ impl Board {
                 }
             }
         }
-        if let Some(sent) = round.sent {
+        if let Some((node_type, sent)) = round.sent {
             self.delivered += sent.delivered;
-            said.push(format!(
-                "told {} of type {}",
-                sent.delivered, sent.node_type
-            ));
+            said.push(format!("told {} of type {node_type}", sent.delivered));
             if sent.failed > 0 {
                 said.push(format!("{} not reached", sent.failed));
             }

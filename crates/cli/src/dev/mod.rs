@@ -177,10 +177,11 @@ async fn exchange(
     loop {
         let left = end.map(|end| end.saturating_duration_since(Instant::now()));
         let patience = left.unwrap_or(Duration::MAX);
-        if stage.until(sleep(patience), Board::has_wish).await? != Until::Happened {
+        let has_wish = |board: &Board| board.wish.is_some();
+        if stage.until(sleep(patience), has_wish).await? != Until::Happened {
             break;
         }
-        match stage.board.take_wish() {
+        match stage.board.wish.take() {
             Some(Wish::Add) => {
                 if let Some(node) = add(run, nodes, stage).await? {
                     traffic.add(node.contact.clone());

@@ -7,7 +7,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use super::board::{Round, Sent, Update};
+use super::board::{Round, Update};
 use super::child::Contact;
 use crate::failure::Failure;
 use hobnob_admin::api::{Data, Member, RequestBody, SendBody, SendReport, StatsBody};
@@ -131,7 +131,7 @@ async fn ask(from: &Contact, to: &Contact) -> Result<Duration, Failure> {
 }
 
 /// Sends a message to every other node of a type, which counts it.
-async fn tell(from: &Contact, node_type: &str) -> Result<Sent, Failure> {
+async fn tell(from: &Contact, node_type: &str) -> Result<(String, SendReport), Failure> {
     let body = SendBody {
         command: COUNT,
         to: Vec::new(),
@@ -142,11 +142,7 @@ async fn tell(from: &Contact, node_type: &str) -> Result<Sent, Failure> {
         timeout: Some(ECHO_PATIENCE.as_secs_f64()),
     };
     let report: SendReport = in_time(from.admin.post("/send", &body)).await?.value;
-    Ok(Sent {
-        node_type: node_type.to_owned(),
-        delivered: report.delivered,
-        failed: report.failed,
-    })
+    Ok((node_type.to_owned(), report))
 }
 
 async fn read_counts(talkers: &[(usize, Contact)], updates: &mpsc::Sender<Update>) {

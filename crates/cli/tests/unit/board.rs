@@ -1,8 +1,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::{Board, MAX_NOTES, Round, Row, Sent, Update, Wish};
-use hobnob_admin::api::EventLine;
+use super::{Board, MAX_NOTES, Round, Row, Update, Wish};
+use hobnob_admin::api::{EventLine, SendReport};
 
 const ADDRESSES: [&str; 2] = ["127.0.0.1:4001", "127.0.0.1:4002"];
 
@@ -66,11 +66,12 @@ fn only_a_clean_end_counts_as_left() {
 #[test]
 fn rounds_are_counted_and_told() {
     let mut board = board();
-    let sent = Sent {
-        node_type: "udp".to_owned(),
+    let report = SendReport {
         delivered: 1,
         failed: 1,
+        results: Vec::new(),
     };
+    let sent = ("udp".to_owned(), report);
     board.apply(Update::Round(Round {
         from: 0,
         echoes: vec![
@@ -116,10 +117,7 @@ fn what_a_person_did_is_no_fault_and_its_discovery_is_timed() {
     board.apply(Update::Choose { below: false });
     assert_eq!(board.chosen, 0);
     board.apply(Update::Wish(Wish::Kill));
-    assert_eq!(
-        (board.take_wish(), board.has_wish()),
-        (Some(Wish::Kill), false)
-    );
+    assert_eq!(board.wish, Some(Wish::Kill));
     board.record_action(1, Wish::Kill);
     board.apply(event("failed", 1, "failed"));
     let told: Vec<&str> = board.last_notes(1).collect();

@@ -24,10 +24,6 @@ pub(super) async fn metrics(State(state): State<AdminState>) -> impl IntoRespons
 
 /// Returns what `GET /metrics` answers: every metric of the node with its help text, in the text format of Prometheus.
 /// A server with its own `/metrics` can append it there.
-#[allow(
-    clippy::cast_precision_loss,
-    reason = "Prometheus has nothing but floating point numbers"
-)]
 pub fn exposition(mesh: &Mesh) -> String {
     let mut text = String::new();
     for (metric, samples) in mesh.metrics() {

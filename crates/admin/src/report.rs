@@ -195,7 +195,7 @@ impl Hub {
             let sent = sent.checked_sub(*sent_before)?;
             // A single loss may be chance, so it is not counted.
             let lost = lost.saturating_sub(*lost_before).saturating_sub(1);
-            (sent >= LOSS_WORTH).then(|| ratio(lost, sent))
+            (sent >= LOSS_WORTH).then_some(lost as f64 / sent as f64)
         };
         known
             .iter()
@@ -243,22 +243,12 @@ fn handler(done: &CommandStats, lasted: f64) -> HandlerBody {
     HandlerBody {
         command: done.command,
         name: done.name.map(str::to_owned),
-        rate: per_second(done.handlers.count(), lasted),
-        errors: per_second(done.handler_errors, lasted),
+        rate: done.handlers.count() as f64 / lasted,
+        errors: done.handler_errors as f64 / lasted,
         p99: done.handlers.quantile(0.99).map(in_millis),
     }
 }
 
 pub(crate) fn in_millis(time: Duration) -> f64 {
     time.as_secs_f64() * 1_000.0
-}
-
-#[expect(clippy::cast_precision_loss, reason = "rates and shares are estimates")]
-fn ratio(part: u64, whole: u64) -> f64 {
-    part as f64 / whole as f64
-}
-
-#[expect(clippy::cast_precision_loss, reason = "rates and shares are estimates")]
-fn per_second(count: u64, seconds: f64) -> f64 {
-    count as f64 / seconds
 }

@@ -70,7 +70,6 @@ pub(crate) struct Failure {
 
 impl Second {
     /// Turns a count into a rate for each second.
-    #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     pub(crate) fn each(&self, count: u64) -> f64 {
         count as f64 * 1_000.0 / self.lasted.max(1) as f64
     }
@@ -100,7 +99,6 @@ impl Waited {
 
     /// Returns the duration that a share of all durations did not exceed, in milliseconds. It is the mean of the range
     /// that the share falls into. `None` if there are no durations.
-    #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     pub(crate) fn quantile(&self, share: f64) -> Option<f64> {
         let all = self.0.iter().map(|(count, _)| *count as f64).sum::<f64>();
         let mut below = 0.0;

@@ -116,7 +116,7 @@ impl Reading<'_> {
             }
             "shared_clock_ahead_seconds" => {
                 let millis = self.stats.get("shared_clock_ahead_millis");
-                let samples = millis.into_iter().map(|millis| float(millis) / 1_000.0);
+                let samples = millis.into_iter().map(|millis| millis as f64 / 1_000.0);
                 samples.map(|value| Sample::number([], value)).collect()
             }
             _ if metric.labels == ["reason"] => {
@@ -167,7 +167,7 @@ impl Sample {
     }
 
     fn count<const N: usize>(labels: [&str; N], count: u64) -> Self {
-        Self::number(labels, float(count))
+        Self::number(labels, count as f64)
     }
 }
 
@@ -175,8 +175,4 @@ impl Sample {
 fn label(stats: &CommandStats) -> String {
     let command = stats.command.map(|command| command.to_string());
     command.unwrap_or_else(|| "others".to_owned())
-}
-
-const fn float(count: u64) -> f64 {
-    count as f64
 }

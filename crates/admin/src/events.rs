@@ -23,9 +23,7 @@ pub(crate) async fn events(State(state): State<AdminState>) -> Result<Response, 
     // Created before the snapshot, so that no event is missed in between.
     let events = state.mesh.events();
     let nodes = std::iter::once(state.mesh.me()).chain(state.mesh.nodes());
-    let nodes: Vec<_> = nodes.collect();
-    let present = nodes.into_iter();
-    let present = present.map(move |node| about(EventKind::Present, &node, me));
+    let present = nodes.map(move |node| about(EventKind::Present, &node, me));
     let later = stream::unfold((events, slot), move |(mut events, slot)| async move {
         let line = match events.recv().await {
             Ok(event) => line(&event, me),

@@ -167,10 +167,8 @@ impl Guard {
 }
 
 fn has_json(headers: &HeaderMap) -> bool {
-    let value = headers
-        .get(header::CONTENT_TYPE)
-        .and_then(|v| v.to_str().ok());
-    let essence = value.and_then(|value| value.split(';').next());
+    let values = texts(headers, header::CONTENT_TYPE);
+    let essence = values.first().and_then(|value| value.split(';').next());
     essence.is_some_and(|essence| essence.trim().eq_ignore_ascii_case(JSON))
 }
 

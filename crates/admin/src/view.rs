@@ -50,9 +50,9 @@ pub(crate) struct Tick {
     pub(crate) links: Vec<Link>,
     pub(crate) views: Agreement,
     /// The nodes whose requests fail most, and the reason.
-    pub(crate) failing: Vec<Failing>,
+    pub(crate) failing: Vec<AtNode<Failure>>,
     /// The nodes whose slow handlers are the reason.
-    pub(crate) slow: Vec<Slow>,
+    pub(crate) slow: Vec<AtNode<Handlers>>,
     pub(crate) health: u64,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) refused: Vec<Refused>,
@@ -61,20 +61,12 @@ pub(crate) struct Tick {
 /// Which member refused a node, how many milliseconds ago, and why.
 pub(crate) type Refused = (SocketAddr, u64, IncompatibleBody);
 
-/// The most frequent failure of a node's requests.
+/// A finding in the report of one node.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Failing {
+pub(crate) struct AtNode<T> {
     node: SocketAddr,
     #[serde(flatten)]
-    failure: Failure,
-}
-
-/// A node whose slow handlers are why requests of others fail.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct Slow {
-    node: SocketAddr,
-    #[serde(flatten)]
-    handlers: Handlers,
+    found: T,
 }
 
 /// Sums over all nodes that answered. Durations are in milliseconds. Numbers of waiting messages are totals, and all
@@ -183,35 +175,31 @@ impl Numbers {
 }
 
 /// Returns the nodes whose requests failed most in the last second.
-pub(crate) fn failing(reports: &Reports) -> Vec<Failing> {
+pub(crate) fn failing(reports: &Reports) -> Vec<AtNode<Failure>> {
     let failing = reports.iter().filter_map(|(node, report)| {
-        let failure = report.second.as_ref()?.failure.clone()?;
+        let found = report.second.as_ref()?.failure.clone()?;
         // A member must not be able to flood the page.
-        (failure.kind.len() <= KIND_BYTES_MAX).then_some(Failing {
-            node: *node,
-            failure,
-        })
+        (found.kind.len() <= KIND_BYTES_MAX).then_some(AtNode { node: *node, found })
     });
     let mut failing: Vec<_> = failing.collect();
-    failing.sort_by_key(|it| Reverse(it.failure.count));
+    failing.sort_by_key(|it| Reverse(it.found.count));
     failing.truncate(FAILING_MAX);
     failing
 }
 
 /// Returns the nodes with the slowest handlers of the commands whose requests fail because somebody is too slow.
-pub(crate) fn slow(reports: &Reports, failing: &[Failing]) -> Vec<Slow> {
-    let late = failing.iter().map(|it| &it.failure);
+pub(crate) fn slow(reports: &Reports, failing: &[AtNode<Failure>]) -> Vec<AtNode<Handlers>> {
+    let late = failing.iter().map(|it| &it.found);
     let late = late.filter(|it| matches!(&*it.kind, "timeout" | "overloaded"));
     let late: BTreeSet<_> = late.map(|it| it.command).collect();
     let slow = reports.iter().filter_map(|(node, report)| {
-        let handlers = report.slowest.filter(|it| late.contains(&it.command))?;
-        let node = *node;
-        Some(Slow { node, handlers })
+        let found = report.slowest.filter(|it| late.contains(&it.command))?;
+        Some(AtNode { node: *node, found })
     });
     let mut slow: Vec<_> = slow.collect();
-    slow.sort_by_key(|it| Reverse(it.handlers.takes));
-    let longest = slow.first().map_or(0, |it| it.handlers.takes);
-    slow.retain(|it| it.handlers.takes >= longest / 2);
+    slow.sort_by_key(|it| Reverse(it.found.takes));
+    let longest = slow.first().map_or(0, |it| it.found.takes);
+    slow.retain(|it| it.found.takes >= longest / 2);
     slow.truncate(FAILING_MAX);
     slow
 }

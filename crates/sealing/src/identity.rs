@@ -11,7 +11,7 @@ use hobnob_session::PublicKey;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-use crate::ring::decode;
+use crate::ring::{decode, lines};
 
 /// A node's key pair (X25519, RFC 7748). As text it is the private key in base64.
 #[derive(Clone)]
@@ -19,7 +19,7 @@ pub struct Identity {
     pub(crate) private: Zeroizing<[u8; 32]>,
     /// The same key in a form that is ready for computing. To prepare it takes a third of the time of a key agreement.
     pub(crate) key: Arc<PrivateKey>,
-    public: PublicKey,
+    pub(crate) public: PublicKey,
 }
 
 /// The text is not a private key, which has 32 bytes in base64, 44 characters. The error does not repeat the text.
@@ -57,10 +57,6 @@ impl Identity {
     /// Returns the public key, which other nodes see.
     pub const fn public(&self) -> PublicKey {
         self.public
-    }
-
-    pub(crate) const fn public_bytes(&self) -> &[u8; 32] {
-        &self.public.0
     }
 
     /// Returns the private key as text, for a file that only its owner can read.
@@ -153,11 +149,7 @@ impl FromStr for Members {
 
     fn from_str(text: &str) -> Result<Self, MembersError> {
         let mut list = Self::default();
-        for (number, line) in text.lines().enumerate() {
-            let (line, text) = (number + 1, line.trim());
-            if text.is_empty() || text.starts_with('#') {
-                continue;
-            }
+        for (line, text) in lines(text) {
             let (key, name) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
             let key = decode(key).ok_or(MembersError::NoKey { line })?;
             let (key, name) = (PublicKey(*key), name.trim());

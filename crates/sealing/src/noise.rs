@@ -89,7 +89,7 @@ impl Dh for KeyPair {
     }
 
     fn pubkey(&self) -> &[u8] {
-        self.0.public_bytes()
+        &self.0.public.0
     }
 
     fn privkey(&self) -> &[u8] {

@@ -94,11 +94,7 @@ impl std::str::FromStr for KeyRing {
 
     fn from_str(text: &str) -> Result<Self, KeyRingError> {
         let mut keys: Vec<ClusterKey> = Vec::new();
-        for (number, line) in text.lines().enumerate() {
-            let (line, text) = (number + 1, line.trim());
-            if text.is_empty() || text.starts_with('#') {
-                continue;
-            }
+        for (line, text) in lines(text) {
             let key = decode(text).ok_or(KeyRingError::NoKey { line })?;
             let key = ClusterKey::new(&key);
             if keys.iter().any(|other| other.name == key.name) {
@@ -121,31 +117,27 @@ impl ClusterKey {
     /// Derives one output for each use, with HKDF-SHA-256 (RFC 5869).
     fn new(key: &[u8; 32]) -> Self {
         let key = hkdf::Salt::new(hkdf::HKDF_SHA256, SALT).extract(key);
-        let derive = |info: &[u8], out: &mut [u8]| {
-            key.expand(&[info], Bytes(out.len()))
-                .and_then(|made| made.fill(out))
-                .expect("HKDF gives up to 8,160 bytes");
+        let derive = |info: &[u8]| {
+            let mut output = Zeroizing::new([0_u8; 32]);
+            key.expand(&[info], hkdf::HKDF_SHA256)
+                .and_then(|made| made.fill(&mut *output))
+                .expect("the output is as long as a hash");
+            output
         };
-        let (mut psk, mut tag) = (Zeroizing::new([0; 32]), Zeroizing::new([0; 32]));
-        let mut name = [0; 4];
-        derive(b"psk", &mut *psk);
-        derive(b"tag", &mut *tag);
-        derive(b"name", &mut name);
+        // A shorter output of HKDF is the beginning of a longer one.
+        let [a, b, c, d, ..] = *derive(b"name");
         Self {
-            name: KeyName(name),
-            psk,
-            tag: hmac::Key::new(hmac::HMAC_SHA256, &*tag),
+            name: KeyName([a, b, c, d]),
+            psk: derive(b"psk"),
+            tag: hmac::Key::new(hmac::HMAC_SHA256, &*derive(b"tag")),
         }
     }
 }
 
-/// The number of bytes that HKDF must produce.
-struct Bytes(usize);
-
-impl hkdf::KeyType for Bytes {
-    fn len(&self) -> usize {
-        self.0
-    }
+/// Returns the trimmed lines that are neither empty nor comments, each with its number from 1.
+pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let all = (1_usize..).zip(text.lines().map(str::trim));
+    all.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
 /// Decodes 32 bytes in base64.

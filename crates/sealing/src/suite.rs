@@ -8,8 +8,7 @@ use std::{
 
 use aws_lc_rs::hmac;
 use hobnob_session::{
-    ANSWER_SEALED, Greeting, HELLO_HEADER, HELLO_SEALED, Heard, KeyName, Keys, PublicKey, Seed,
-    Suite, Tag,
+    ANSWER_SEALED, Greeting, HELLO_SEALED, Heard, KeyName, Keys, PublicKey, Seed, Suite, Tag,
 };
 use hobnob_wire::{Answer, Hello, Path, TAG_BYTES};
 use snow::{Builder, HandshakeState, params::NoiseParams};
@@ -55,12 +54,8 @@ impl Sealed {
         is_initiator: bool,
     ) -> Option<HandshakeState> {
         let key = self.ring.key(greeting.key)?;
-        let mut prologue = [0; NAME.len() + PATH_BYTES + HELLO_HEADER];
-        let (name, rest) = prologue.split_at_mut(NAME.len());
-        let (path, header) = rest.split_at_mut(PATH_BYTES);
-        name.copy_from_slice(NAME);
-        path.copy_from_slice(&path_bytes(greeting.path));
-        header.copy_from_slice(greeting.header);
+        let path = path_bytes(greeting.path);
+        let prologue = [NAME, &path[..], &greeting.header[..]].concat();
         let resolver = Resolver {
             seed: Zeroizing::new(*seed),
             identity: self.identity.clone(),

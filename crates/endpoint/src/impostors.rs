@@ -15,19 +15,14 @@ impl Endpoint {
     /// Checks whether the node at `addr` may have the name that it has told this node. Names known only from others do
     /// not count.
     pub(crate) fn check_name(&mut self, now: Instant, addr: SocketAddr) {
-        let Some((peer, who)) = self.identity_at(addr) else {
-            return;
-        };
-        let Some(name) = self.gossip.own_name(addr) else {
-            return;
-        };
-        let may_have = self.sessions.suite().may_be_named(&who, name);
-        if !may_have && self.impostors.insert(who) {
-            self.note_stranger(
-                now,
-                addr,
-                StrangerReason::Mismatch(Mismatch::WrongName(who)),
-            );
+        if let Some(peer) = self.sessions.peer_at(addr)
+            && let Some(who) = self.identity_of(peer)
+            && let Some(name) = self.gossip.own_name(addr)
+            && !self.sessions.suite().may_be_named(&who, name)
+            && self.impostors.insert(who)
+        {
+            let reason = StrangerReason::Mismatch(Mismatch::WrongName(who));
+            self.note_stranger(now, addr, reason);
             self.messaging.peer_down(peer);
             self.gossip_queue.discard(peer);
         }
@@ -35,24 +30,18 @@ impl Endpoint {
 
     /// A new process has opened a session with this key. The name of the previous process does not count against it.
     pub(crate) fn acquit(&mut self, peer: Peer) {
-        let remote = self.sessions.remote(peer);
-        if let Some(who) = remote.and_then(|remote| remote.identity) {
+        if let Some(who) = self.identity_of(peer) {
             self.impostors.remove(&who);
         }
     }
 
     /// Whether this node ignores everything that a peer sends.
     pub(crate) fn is_impostor(&self, peer: Peer) -> bool {
-        !self.impostors.is_empty()
-            && self
-                .sessions
-                .remote(peer)
-                .and_then(|remote| remote.identity)
-                .is_some_and(|who| self.impostors.contains(&who))
+        let is_listed = |who| self.impostors.contains(&who);
+        !self.impostors.is_empty() && self.identity_of(peer).is_some_and(is_listed)
     }
 
-    fn identity_at(&self, addr: SocketAddr) -> Option<(Peer, PublicKey)> {
-        let peer = self.sessions.peer_at(addr)?;
-        Some((peer, self.sessions.remote(peer)?.identity?))
+    fn identity_of(&self, peer: Peer) -> Option<PublicKey> {
+        self.sessions.remote(peer)?.identity
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     driver::{Inner, NEVER},
     events::Events,
     mesh::Mesh,
-    payload::{DecodeError, EncodeError, FromPayload, IntoPayload, Payload},
+    payload::{DecodeError, EncodeError, FromPayload, IntoPayload},
     shutdown::FLUSH_PAUSE,
 };
 
@@ -114,7 +114,7 @@ impl SharedData {
     /// Returns the entry of a key, as far as this node knows.
     pub fn get(&self, key: &str) -> Option<SharedEntry> {
         let core = self.mesh.inner.core();
-        core.endpoint.shared().get(key).map(SharedEntry::new)
+        core.endpoint.shared().get(key).map(SharedEntry)
     }
 
     /// Returns a copy of all entries with their keys, in the order of the keys.
@@ -136,7 +136,7 @@ impl SharedData {
         let core = self.mesh.inner.core();
         let entries = core.endpoint.shared().entries();
         entries
-            .map(|(key, entry)| (key.clone(), SharedEntry::new(entry)))
+            .map(|(key, entry)| (key.clone(), SharedEntry(entry)))
             .collect()
     }
 
@@ -267,22 +267,12 @@ impl SharedData {
 
 /// The value of a key in the shared map, with its version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SharedEntry {
-    payload: Payload,
-    version: Version,
-}
+pub struct SharedEntry(shared::Entry);
 
 impl SharedEntry {
-    fn new(entry: shared::Entry) -> Self {
-        Self {
-            payload: Payload::new(entry.value),
-            version: entry.version,
-        }
-    }
-
     /// The value as plain bytes.
     pub const fn bytes(&self) -> &crate::Bytes {
-        self.payload.bytes()
+        &self.0.value
     }
 
     /// Reads the value as text, a capsule, a [`Typed`](crate::Typed) value …
@@ -291,12 +281,12 @@ impl SharedEntry {
     ///
     /// [`DecodeError`] if it is something else.
     pub fn decode<T: FromPayload>(&self) -> Result<T, DecodeError> {
-        self.payload.decode()
+        T::from_payload(self.0.value.clone())
     }
 
     /// Returns the version, which identifies the write. Pass it to [`SharedData::compare_and_set`].
     pub const fn version(&self) -> Version {
-        self.version
+        self.0.version
     }
 }
 
@@ -408,7 +398,7 @@ impl Inner {
         let event = match event {
             shared::Event::Set { key, entry } => SharedEvent::Set {
                 key,
-                entry: SharedEntry::new(entry),
+                entry: SharedEntry(entry),
             },
             shared::Event::Removed { key } => SharedEvent::Removed { key },
             shared::Event::Counted { name, value } => SharedEvent::Counted { name, value },

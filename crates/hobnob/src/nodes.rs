@@ -18,13 +18,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Returns a node that has set no values.
-    #[cfg(test)]
-    pub(crate) fn new(seen: Arc<gossip::Node>) -> Self {
-        Self::with_values(seen, crate::values::none())
-    }
-
-    pub(crate) const fn with_values(seen: Arc<gossip::Node>, values: Arc<Map>) -> Self {
+    pub(crate) const fn new(seen: Arc<gossip::Node>, values: Arc<Map>) -> Self {
         Self { seen, values }
     }
 
@@ -217,15 +211,6 @@ impl Snapshot {
         }
     }
 
-    pub(crate) fn nodes(&self) -> Nodes {
-        Nodes(self.others().cloned().collect())
-    }
-
-    pub(crate) fn of_type(&self, node_type: &str) -> Nodes {
-        let of_type = self.others().filter(|node| node.node_type() == node_type);
-        Nodes(of_type.cloned().collect())
-    }
-
     pub(crate) fn node(&self, address: SocketAddr) -> Option<&Node> {
         let place = self
             .everybody
@@ -234,15 +219,8 @@ impl Snapshot {
         self.everybody.get(place)
     }
 
-    pub(crate) fn types(&self) -> Vec<String> {
-        let all = self.everybody.iter();
-        let mut types: Vec<String> = all.map(|node| node.node_type().to_owned()).collect();
-        types.sort_unstable();
-        types.dedup();
-        types
-    }
-
-    fn others(&self) -> impl Iterator<Item = &Node> {
+    /// Returns all nodes but this one.
+    pub(crate) fn others(&self) -> impl Iterator<Item = &Node> {
         let me = self.me.address();
         self.everybody
             .iter()

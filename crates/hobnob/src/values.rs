@@ -147,10 +147,6 @@ pub(crate) fn set(
 /// The values of a node that has set none, or whose values are not known.
 static NONE: LazyLock<Arc<Map>> = LazyLock::new(Arc::default);
 
-pub(crate) fn none() -> Arc<Map> {
-    NONE.clone()
-}
-
 /// The values of all nodes in unpacked form. Each version of them is unpacked once.
 #[derive(Debug, Default)]
 pub(crate) struct Unpacked {
@@ -164,7 +160,7 @@ impl Unpacked {
     /// Returns a node in the form that users see.
     pub(crate) fn node(&mut self, endpoint: &Endpoint, seen: &Arc<gossip::Node>) -> Node {
         let values = self.of(endpoint.shared(), seen.identity);
-        Node::with_values(seen.clone(), values)
+        Node::new(seen.clone(), values)
     }
 
     /// Forgets the values of processes that are not in `nodes`.
@@ -184,7 +180,7 @@ impl Unpacked {
             generation: identity.generation,
         };
         let Some(set) = shared.values_of(process).filter(|set| set.version() > 0) else {
-            return none();
+            return NONE.clone();
         };
         if let Some((version, unpacked)) = self.by_process.get(&process)
             && *version == set.version()

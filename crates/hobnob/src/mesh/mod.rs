@@ -3,7 +3,7 @@
 mod calls;
 mod finding;
 
-use std::{fmt, net::SocketAddr, sync::Arc};
+use std::{collections::BTreeSet, fmt, net::SocketAddr, sync::Arc};
 
 use hobnob_endpoint::{
     gossip::{DeclaredState, ForgetError, NodeState, Why},
@@ -88,12 +88,15 @@ impl Mesh {
     /// # }
     /// ```
     pub fn nodes(&self) -> Nodes {
-        self.inner.snapshot.load().nodes()
+        self.inner.snapshot.load().others().cloned().collect()
     }
 
     /// Returns all other nodes of a type. `.online()` narrows them to those that take new work.
     pub fn nodes_by_type(&self, node_type: &str) -> Nodes {
-        self.inner.snapshot.load().of_type(node_type)
+        let snapshot = self.inner.snapshot.load();
+        let others = snapshot.others();
+        let of_type = others.filter(|node| node.node_type() == node_type);
+        of_type.cloned().collect()
     }
 
     /// Chooses one node of a type, for new work or for a key. The choice is among the nodes that are known to be Online
@@ -108,7 +111,9 @@ impl Mesh {
 
     /// Returns the types of all known nodes, this one included, in alphabetical order.
     pub fn types(&self) -> Vec<String> {
-        self.inner.snapshot.load().types()
+        let snapshot = self.inner.snapshot.load();
+        let types: BTreeSet<&str> = snapshot.everybody.iter().map(Node::node_type).collect();
+        types.into_iter().map(str::to_owned).collect()
     }
 
     /// Returns what is known of the node at an address. This node's own address works too.

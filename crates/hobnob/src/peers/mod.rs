@@ -118,16 +118,12 @@ pub(crate) async fn run(inner: Arc<Inner>, path: PathBuf, remembered: Arc<Rememb
 /// Chooses the peers to remember, in ascending order. Returns `None` if no other node is alive. Peers that are not
 /// listed stay as long as there is room: they may be about to start, as this node did.
 fn choose(snapshot: &Snapshot, before: &[SocketAddr], dice: &Dice) -> Option<Vec<SocketAddr>> {
-    let me = snapshot.me.address();
-    let others = || {
-        let everybody = snapshot.everybody.iter();
-        everybody.filter(move |node| node.address() != me)
-    };
-    if others().all(|node| node.state().is_gone()) {
+    if snapshot.others().all(|node| node.state().is_gone()) {
         return None;
     }
     // Live ones come first, then those that are gone, then those that are not listed.
-    let listed = others().map(|node| (false, node.state().is_gone(), node.address()));
+    let others = snapshot.others();
+    let listed = others.map(|node| (false, node.state().is_gone(), node.address()));
     let is_unlisted = |address: &&SocketAddr| snapshot.node(**address).is_none();
     let unlisted = before.iter().filter(is_unlisted);
     let mut ranked: Vec<_> = listed

@@ -24,7 +24,7 @@ fn node(number: usize, state: NodeState) -> Node {
     let gossip = Gossip::new(Profile::Lan.into(), identity, metadata, 0, Instant::ZERO);
     let mut node = gossip::Node::clone(gossip.me());
     node.state = state;
-    Node::new(Arc::new(node))
+    Node::new(Arc::new(node), Arc::default())
 }
 
 /// Node 0 among others.

@@ -29,7 +29,7 @@ fn node_at(address: SocketAddr, generation: u64, name: &str) -> Node {
     };
     let metadata = Metadata::new(fields).unwrap();
     let gossip = Gossip::new(Profile::Lan.into(), identity, metadata, 0, Instant::ZERO);
-    Node::new(gossip.me().clone())
+    Node::new(gossip.me().clone(), Arc::default())
 }
 
 /// So many nodes, unnamed, each at its own address.

@@ -29,20 +29,20 @@ fn process(number: u8, generation: u64) -> Gossip {
 }
 
 fn node(number: u8) -> Node {
-    Node::new(process(number, 1).me().clone())
+    Node::new(process(number, 1).me().clone(), Arc::default())
 }
 
 /// What its peers make of a node.
 fn seen_as(number: u8, state: gossip::NodeState) -> Node {
     let mut seen = gossip::Node::clone(process(number, 1).me());
     seen.state = state;
-    Node::new(Arc::new(seen))
+    Node::new(Arc::new(seen), Arc::default())
 }
 
 fn declared(number: u8, state: DeclaredState) -> Node {
     let mut process = process(number, 1);
     process.set_state(Instant::ZERO, state);
-    Node::new(process.me().clone())
+    Node::new(process.me().clone(), Arc::default())
 }
 
 fn nodes(numbers: impl IntoIterator<Item = u8>) -> Vec<Node> {
@@ -208,7 +208,7 @@ fn who_is_going_or_gone_is_no_member_and_who_is_taken_is() {
 #[test]
 fn who_starts_again_goes_and_comes() {
     let mut test = Test::settled(0..3);
-    let again = Node::new(process(1, 2).me().clone());
+    let again = Node::new(process(1, 2).me().clone(), Arc::default());
     let before = nodes(0..3);
     let after = [node(0), again.clone(), node(2)];
     test.sees(10, &after);

@@ -5,7 +5,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use hobnob_endpoint::{
     Endpoint, StrangerReason,
     gossip::{self, NodeState},
-    session::{KeyName, Mismatch, PublicKey},
+    session::{KeyName, Mismatch},
     shared::Process,
     wire::{AppRelease, RefuseReason},
 };
@@ -224,7 +224,6 @@ impl Incompatibility {
         reason: StrangerReason,
         endpoint: &Endpoint,
     ) -> Option<Self> {
-        let identity_of = |who: &PublicKey| Members::line(who, "");
         Some(match reason {
             StrangerReason::Silent => {
                 let own = own_keys(endpoint);
@@ -246,18 +245,15 @@ impl Incompatibility {
                 let own = own_keys(endpoint);
                 Self::Key { key, own }
             }
-            StrangerReason::Mismatch(Mismatch::WrongTag(key)) => {
-                let key = key.to_string();
-                Self::Tag { key }
-            }
-            StrangerReason::Mismatch(Mismatch::WrongName(who)) => {
-                let identity = identity_of(&who);
-                Self::Name { identity }
-            }
-            StrangerReason::Mismatch(Mismatch::NotListed(who)) => {
-                let identity = identity_of(&who);
-                Self::NotListed { identity }
-            }
+            StrangerReason::Mismatch(Mismatch::WrongTag(key)) => Self::Tag {
+                key: key.to_string(),
+            },
+            StrangerReason::Mismatch(Mismatch::WrongName(who)) => Self::Name {
+                identity: Members::line(&who, ""),
+            },
+            StrangerReason::Mismatch(Mismatch::NotListed(who)) => Self::NotListed {
+                identity: Members::line(&who, ""),
+            },
             StrangerReason::Mismatch(Mismatch::Refused(refused)) => match refused {
                 RefuseReason::Cluster => Self::Application,
                 RefuseReason::Version { min, max } => Self::Format { min, max },
@@ -418,25 +414,19 @@ impl<T: Clone> Events<T> {
 
 /// Turns an event of the membership core into one for the application, if it has a counterpart.
 pub(crate) fn from_gossip(event: &gossip::Event, core: &mut Core) -> Option<Event> {
-    let mut node = |seen: &Arc<gossip::Node>| core.unpacked.node(&core.endpoint, seen);
+    let mut shown = |seen: &Arc<gossip::Node>| core.unpacked.node(&core.endpoint, seen);
     Some(match event {
-        gossip::Event::NodeUp(up) => Event::NodeUp(node(up)),
-        gossip::Event::StateChanged {
-            node: changed,
-            from,
-            to,
-        } => Event::StateChanged {
-            node: node(changed),
+        gossip::Event::NodeUp(node) => Event::NodeUp(shown(node)),
+        gossip::Event::StateChanged { node, from, to } => Event::StateChanged {
+            node: shown(node),
             from: *from,
             to: *to,
         },
-        gossip::Event::MetadataChanged { node: changed, .. } => {
-            Event::MetadataChanged(node(changed))
-        }
-        gossip::Event::Left(left) => Event::Left(node(left)),
-        gossip::Event::Failed(failed) => Event::Failed(node(failed)),
+        gossip::Event::MetadataChanged { node, .. } => Event::MetadataChanged(shown(node)),
+        gossip::Event::Left(node) => Event::Left(shown(node)),
+        gossip::Event::Failed(node) => Event::Failed(shown(node)),
         gossip::Event::Replaced { old, new } => Event::Replaced {
-            old: node(old),
+            old: shown(old),
             address: new.addr,
             generation: new.generation.0,
         },

@@ -137,11 +137,8 @@ pub(crate) async fn watch(inner: Arc<Inner>, mut keys: Keys) {
         if ring.names() == keys.ring.names() && members == keys.members {
             continue;
         }
-        keys = Keys {
-            ring,
-            members,
-            ..keys
-        };
+        keys.ring = ring;
+        keys.members = members;
         let names = keys.names();
         tracing::info!(keys = names, "read the keys again");
         let suite = keys.suite();

@@ -277,13 +277,8 @@ impl MeshBuilder {
     /// A host name is resolved again at each try, and all its addresses are tried: the name of a headless service in
     /// Kubernetes is a seed for all its pods. A node that knows no other node tries its seeds at least every other
     /// second, for as long as it runs. A node that knows others tries the seeds that are missing twice a minute.
-    #[expect(
-        clippy::needless_pass_by_value,
-        reason = "as every other setter takes it"
-    )]
-    pub fn seed(mut self, seed: impl ToString) -> Self {
-        self.0.seeds.push(seed.to_string());
-        self
+    pub fn seed(self, seed: impl ToString) -> Self {
+        self.seeds([seed])
     }
 
     /// Adds several seeds.

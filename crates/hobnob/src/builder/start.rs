@@ -120,11 +120,9 @@ impl Options {
         self.set_limits(&mut config.messaging, message_bytes_max);
         let shared_bytes_max = &mut config.shared.bytes_max;
         *shared_bytes_max = self.shared_bytes_max.unwrap_or(*shared_bytes_max);
-        let buffer_bytes = &mut config.messaging.receive_buffer_bytes;
-        *buffer_bytes = ground
-            .socket
-            .receive_buffer_bytes()
-            .unwrap_or(*buffer_bytes);
+        if let Some(bytes) = ground.socket.receive_buffer_bytes() {
+            config.messaging.receive_buffer_bytes = bytes;
+        }
         let now = ground.clock.now();
         let mut endpoint = Endpoint::new(config, ground.seed, now)?;
         for (key, value) in &self.values {

@@ -47,16 +47,14 @@ impl<'a> Member<'a> {
                 XxHash3_64::oneshot_with_seed(key, &bytes)
             }
             Self::At(address) => {
-                let mut bytes = [0; 1 + 16 + 2];
-                let (tag, rest) = bytes.split_at_mut(1);
-                let (ip, port) = rest.split_at_mut(16);
-                tag.copy_from_slice(b"a");
                 let octets = match address.ip() {
                     std::net::IpAddr::V4(v4) => v4.to_ipv6_mapped().octets(),
                     std::net::IpAddr::V6(v6) => v6.octets(),
                 };
-                ip.copy_from_slice(&octets);
-                port.copy_from_slice(&address.port().to_be_bytes());
+                let mut bytes = [0; 1 + 16 + 2];
+                bytes[0] = b'a';
+                bytes[1..17].copy_from_slice(&octets);
+                bytes[17..].copy_from_slice(&address.port().to_be_bytes());
                 XxHash3_64::oneshot_with_seed(key, &bytes)
             }
         }

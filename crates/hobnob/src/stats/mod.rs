@@ -56,10 +56,8 @@ impl Stats {
 
     /// Returns the value of a name.
     pub fn get(&self, name: &str) -> Option<u64> {
-        self.values
-            .iter()
-            .find(|(known, _)| *known == name)
-            .map(|(_, value)| *value)
+        let (_, value) = self.iter().find(|(known, _)| *known == name)?;
+        Some(value)
     }
 }
 

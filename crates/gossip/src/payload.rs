@@ -354,10 +354,6 @@ fn put_bound(writer: &mut Writer<'_>, bound: Option<SocketAddr>) -> Result<(), F
 }
 
 fn take_bound(reader: &mut Reader<'_>) -> Result<Option<SocketAddr>, DecodeError> {
-    let field = "range bound";
-    match reader.u8(field)? {
-        0 => Ok(None),
-        1 => take_addr(reader).map(Some),
-        _ => Err(DecodeError::Invalid { field }),
-    }
+    let is_bounded = reader.one_of("range bound", 0, &[false, true])?;
+    is_bounded.then(|| take_addr(reader)).transpose()
 }

@@ -47,11 +47,9 @@ impl Record {
     }
 
     pub(crate) fn digest(&self) -> DigestEntry {
-        let has_left = self.has_left();
-        let liveness = if has_left {
-            Liveness::Left
-        } else {
-            Liveness::Alive
+        let liveness = match self.declared {
+            Declared::Here(_) => Liveness::Alive,
+            Declared::Left => Liveness::Left,
         };
         DigestEntry::new(self.life, self.version, liveness)
     }

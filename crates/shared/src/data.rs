@@ -13,7 +13,7 @@ use crate::{
     config::{Config, ConfigError},
     counters::Counters,
     digest::Digest,
-    entries::Entries,
+    entries::{Entries, cost},
     error::{AddError, CompareError, WriteError},
     event::Event,
     item::{Content, Item, ItemKey, ShareKey, Slot},
@@ -297,10 +297,7 @@ impl SharedData {
         if value.len() > VALUE_BYTES_MAX {
             return Err(WriteError::Value(value.len()));
         }
-        let before = self.entries.get(key).map_or(0, |slot| {
-            let old = slot.value().map_or(0, Bytes::len);
-            ENTRY_OVERHEAD + key.len() + old
-        });
+        let before = self.entries.get(key).map_or(0, |slot| cost(key, slot));
         let after = ENTRY_OVERHEAD + key.len() + value.len();
         let bytes = self.entries.bytes - before + after;
         if after > before && bytes > self.config.bytes_max {

@@ -135,6 +135,7 @@ impl Entries {
     }
 }
 
-fn cost(key: &str, slot: &Slot) -> usize {
+/// Returns the bytes that an entry counts for.
+pub(crate) fn cost(key: &str, slot: &Slot) -> usize {
     ENTRY_OVERHEAD + key.len() + slot.value().map_or(0, bytes::Bytes::len)
 }

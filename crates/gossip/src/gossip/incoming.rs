@@ -221,11 +221,9 @@ impl Gossip {
             let (life, state) = (*update.id(), update.state());
             if life.addr == me.addr {
                 if life.is_newer_than(claim.map_or(me, |claim: DigestEntry| claim.life)) {
-                    let is_over = state == State::Down;
-                    let liveness = if is_over {
-                        Liveness::Failed
-                    } else {
-                        Liveness::Alive
+                    let liveness = match state {
+                        State::Alive | State::Suspect => Liveness::Alive,
+                        State::Down => Liveness::Failed,
                     };
                     claim = Some(DigestEntry::new(life, VarInt::ZERO, liveness));
                 }

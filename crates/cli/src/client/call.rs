@@ -22,7 +22,7 @@ pub(super) async fn request(args: RequestArgs) -> Result<(), Failure> {
         data: data(args.data)?,
         timeout: args.timeout.map(|timeout| timeout.as_secs_f64()),
     };
-    let response = admin.post::<Data>("/request", &body).await?.value;
+    let response = admin.post::<Data>("/request", &body).await?.into_body();
     let answer = capsule(&body.data, &response);
     match (args.target.output, answer, &response.text) {
         (Format::Table, Some(answer), _) => output::json_line(&answer),
@@ -50,7 +50,7 @@ pub(super) async fn send(args: SendArgs) -> Result<(), Failure> {
         unreliable: args.unreliable,
         timeout: args.timeout.map(|timeout| timeout.as_secs_f64()),
     };
-    let report = admin.post::<SendReport>("/send", &body).await?.value;
+    let report = admin.post::<SendReport>("/send", &body).await?.into_body();
     match args.target.output {
         Format::Json => output::json(&report)?,
         Format::Table => output::line(&table(&report))?,

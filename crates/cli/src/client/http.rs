@@ -49,20 +49,6 @@ impl fmt::Display for Admin {
     }
 }
 
-/// The value of an answer, and its headers.
-#[derive(Debug)]
-pub(crate) struct Answer<T> {
-    pub(crate) value: T,
-    headers: hyper::HeaderMap,
-}
-
-impl<T> Answer<T> {
-    /// Returns the value of a header that holds a number.
-    pub(crate) fn number(&self, name: &str) -> Option<f64> {
-        self.headers.get(name)?.to_str().ok()?.parse().ok()
-    }
-}
-
 impl Admin {
     /// Returns the endpoint that a command is for.
     ///
@@ -110,7 +96,7 @@ impl Admin {
     /// Gets a value.
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         let response = self.call(Method::GET, path, Bytes::new()).await?;
-        Ok(self.answer(response).await?.value)
+        Ok(self.answer(response).await?.into_body())
     }
 
     /// Posts a value, and returns the answer.
@@ -118,7 +104,7 @@ impl Admin {
         &self,
         path: &str,
         body: &impl Serialize,
-    ) -> Result<Answer<T>, Failure> {
+    ) -> Result<Response<T>, Failure> {
         let body = serde_json::to_vec(body).map_err(|error| self.broken(error))?;
         let response = self.call(Method::POST, path, body.into()).await?;
         self.answer(response).await
@@ -186,12 +172,11 @@ impl Admin {
     async fn answer<T: DeserializeOwned>(
         &self,
         response: Response<Incoming>,
-    ) -> Result<Answer<T>, Failure> {
+    ) -> Result<Response<T>, Failure> {
         let (head, body) = response.into_parts();
         let bytes = self.read(body).await?;
         let value = serde_json::from_slice(&bytes).map_err(|error| self.broken(error))?;
-        let headers = head.headers;
-        Ok(Answer { value, headers })
+        Ok(Response::from_parts(head, value))
     }
 
     async fn refused(&self, response: Response<Incoming>) -> Failure {

@@ -25,7 +25,7 @@ pub(super) async fn leave(node: Option<String>, target: &Target) -> Result<(), F
         return has_left.then_some(()).ok_or(Failure::Reported);
     }
     let answer = admin.post::<Left>("/leave", &LeaveBody::default()).await?;
-    output::result(target.output, &answer.value, &told(&answer.value))
+    output::result(target.output, answer.body(), &told(answer.body()))
 }
 
 /// Returns the report of a node that has left, for a person.

@@ -40,7 +40,7 @@ pub(crate) async fn run(command: ClientCommand) -> Result<(), Failure> {
 async fn forget(node: String, target: &Target) -> Result<(), Failure> {
     let admin = Admin::of(target)?;
     let answer = admin.post("/forget", &ForgetBody { node }).await?;
-    let forgotten: ForgottenBody = answer.value;
+    let forgotten: ForgottenBody = answer.into_body();
     let who = named(forgotten.name.as_deref(), forgotten.address);
     let text = format!("forgot {who}, which had {}", forgotten.state);
     output::result(target.output, &forgotten, &text)

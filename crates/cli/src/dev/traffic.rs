@@ -123,11 +123,12 @@ async fn ask(from: &Contact, to: &Contact) -> Result<Duration, Failure> {
         timeout: Some(ECHO_PATIENCE.as_secs_f64()),
     };
     let answer = in_time(from.admin.post::<Data>("/request", &body)).await?;
-    if answer.value.text.as_deref() != Some(&text) {
+    if answer.body().text.as_deref() != Some(&text) {
         return Err(Failure::runtime("the echo is not what was sent"));
     }
-    let round_trip = answer.number(ROUND_TRIP_HEADER).unwrap_or_default();
-    Ok(Duration::try_from_secs_f64(round_trip).unwrap_or_default())
+    let header = answer.headers().get(ROUND_TRIP_HEADER);
+    let seconds = header.and_then(|value| value.to_str().ok()?.parse::<f64>().ok());
+    Ok(Duration::try_from_secs_f64(seconds.unwrap_or_default()).unwrap_or_default())
 }
 
 /// Sends a message to every other node of a type, which counts it.
@@ -141,7 +142,7 @@ async fn tell(from: &Contact, node_type: &str) -> Result<(String, SendReport), F
         unreliable: false,
         timeout: Some(ECHO_PATIENCE.as_secs_f64()),
     };
-    let report: SendReport = in_time(from.admin.post("/send", &body)).await?.value;
+    let report: SendReport = in_time(from.admin.post("/send", &body)).await?.into_body();
     Ok((node_type.to_owned(), report))
 }
 

@@ -18,8 +18,6 @@ use crate::{
     events::{Events, Incompatibility},
     nodes::{Node, Nodes},
     pick::Pick,
-    stats::Stats,
-    view::{View, Views},
 };
 
 /// A node of the mesh. Cheap to clone; all clones are the same node.
@@ -241,37 +239,6 @@ impl Mesh {
         self.inner.events.read()
     }
 
-    /// Returns a receiver of the settled versions of the membership, from the current one on. Use it for sharding, and
-    /// for anything else that should happen once, not ten times, when ten nodes crash together. A change is held back
-    /// until nothing has changed for [`view_quiet`](MeshBuilder::view_quiet), but at most for
-    /// [`view_held_max`](MeshBuilder::view_held_max).
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use hobnob::Mesh;
-    /// # #[tokio::main(flavor = "current_thread")]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let mesh = Mesh::builder("rooms").view_quiet(Duration::from_millis(1)).start().await?;
-    /// let mut views = mesh.views();
-    /// while let Some(change) = views.next().await {
-    ///     println!("version {}: {} came, {} went", change.view.number(), change.added.len(), change.removed.len());
-    ///     let is_mine = |key: &str| change.view.pick("rooms").by_key(key) == Some(mesh.me());
-    ///     assert!(is_mine("room 7"), "there is nobody else");
-    /// #   break;
-    /// }
-    /// # Ok(())
-    /// # }
-    /// ```
-    pub fn views(&self) -> Views {
-        Views::new(self.clone())
-    }
-
-    /// Returns the current settled version of the membership, without waiting for it. `None` until the nodes that this
-    /// node found after its start have settled.
-    pub fn view(&self) -> Option<View> {
-        self.inner.view()
-    }
-
     // The data that this node publishes about itself.
 
     /// Ends the state Starting of a node that was built with [`manual_ready`](MeshBuilder::manual_ready). From now on
@@ -312,11 +279,6 @@ impl Mesh {
     /// Returns the admission of this node, which issues permits for clients and rooms.
     pub fn admission(&self) -> &Admission {
         &self.inner.admission
-    }
-
-    /// Returns the counters of this node.
-    pub fn stats(&self) -> Stats {
-        Stats::of(&self.inner)
     }
 
     /// Resolves when the node has been shut down.

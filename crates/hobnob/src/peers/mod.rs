@@ -37,7 +37,6 @@ use tokio::time::Instant;
 
 use crate::{
     driver::Inner, lock::Mutex, mesh::Mesh, nodes::Snapshot, pick::Dice, thread::in_a_thread,
-    view::Views,
 };
 
 /// The largest number of peers that are remembered. If a cluster was restarted at the same addresses, any one of them
@@ -89,7 +88,7 @@ enum ReadError {
 
 /// Remembers peers until the mesh is closed.
 pub(crate) async fn run(inner: Arc<Inner>, path: PathBuf, remembered: Arc<Remembered>) {
-    let mut views = Views::new(Mesh::from_inner(inner.clone()));
+    let mut views = Mesh::from_inner(inner.clone()).views();
     let mut written = remembered.get();
     let loaded_until = Instant::now() + LOADED_KEPT;
     while views.next().await.is_some() {

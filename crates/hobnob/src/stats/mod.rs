@@ -12,7 +12,7 @@ pub use durations::{Bucket, Durations};
 pub use metrics::{Metric, MetricKind, MetricValue, Sample};
 pub(crate) use publish::publish;
 
-use crate::{driver::Inner, mesh::Mesh};
+use crate::mesh::Mesh;
 
 /// Counters and gauges of a node at one moment. The names of counters end in `_total`, and counters never go down.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,7 +21,22 @@ pub struct Stats {
 }
 
 impl Stats {
-    pub(crate) fn of(inner: &Inner) -> Self {
+    /// Returns every name with its value.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.values.iter().copied()
+    }
+
+    /// Returns the value of a name.
+    pub fn get(&self, name: &str) -> Option<u64> {
+        let (_, value) = self.iter().find(|(known, _)| *known == name)?;
+        Some(value)
+    }
+}
+
+impl Mesh {
+    /// Returns the counters of this node.
+    pub fn stats(&self) -> Stats {
+        let inner = &self.inner;
         let core = inner.core();
         let endpoint = &core.endpoint;
         let mut values = Vec::new();
@@ -46,22 +61,9 @@ impl Stats {
         values.push(("send_errors_total", inner.send_errors()));
         values.push(("permits", inner.admission.permits() as u64));
         values.push(("clients", inner.admission.clients() as u64));
-        Self { values }
+        Stats { values }
     }
 
-    /// Returns every name with its value.
-    pub fn iter(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.values.iter().copied()
-    }
-
-    /// Returns the value of a name.
-    pub fn get(&self, name: &str) -> Option<u64> {
-        let (_, value) = self.iter().find(|(known, _)| *known == name)?;
-        Some(value)
-    }
-}
-
-impl Mesh {
     /// Returns counts, durations and errors of calls and handlers since the start, by command. To get a rate, or the
     /// durations of the last minute, keep a reading and subtract it from a later one: [`Durations::since`].
     ///

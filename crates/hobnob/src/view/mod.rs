@@ -11,7 +11,6 @@ pub(crate) use settling::{Holding, Settling};
 use settling::{Version, without};
 
 use crate::{
-    driver::Inner,
     mesh::Mesh,
     nodes::Node,
     pick::{Dice, Pick},
@@ -75,10 +74,6 @@ pub struct Views {
 }
 
 impl Views {
-    pub(crate) const fn new(mesh: Mesh) -> Self {
-        Self { mesh, last: None }
-    }
-
     /// Waits for the next version. The first call returns the current version, as soon as there is one. Returns `None`
     /// once the mesh is shut down.
     ///
@@ -138,12 +133,43 @@ impl Board {
     }
 }
 
-impl Inner {
-    pub(crate) fn view(&self) -> Option<View> {
+impl Mesh {
+    /// Returns a receiver of the settled versions of the membership, from the current one on. Use it for sharding, and
+    /// for anything else that should happen once, not ten times, when ten nodes crash together. A change is held back
+    /// until nothing has changed for [`view_quiet`](crate::MeshBuilder::view_quiet), but at most for
+    /// [`view_held_max`](crate::MeshBuilder::view_held_max).
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use hobnob::Mesh;
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let mesh = Mesh::builder("rooms").view_quiet(Duration::from_millis(1)).start().await?;
+    /// let mut views = mesh.views();
+    /// while let Some(change) = views.next().await {
+    ///     println!("version {}: {} came, {} went", change.view.number(), change.added.len(), change.removed.len());
+    ///     let is_mine = |key: &str| change.view.pick("rooms").by_key(key) == Some(mesh.me());
+    ///     assert!(is_mine("room 7"), "there is nobody else");
+    /// #   break;
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn views(&self) -> Views {
+        Views {
+            mesh: self.clone(),
+            last: None,
+        }
+    }
+
+    /// Returns the current settled version of the membership, without waiting for it. `None` until the nodes that this
+    /// node found after its start have settled.
+    pub fn view(&self) -> Option<View> {
+        let inner = &self.inner;
         Some(View {
-            version: self.views.latest.load_full()?,
-            me: self.snapshot.load().me.address(),
-            dice: self.dice.clone(),
+            version: inner.views.latest.load_full()?,
+            me: inner.snapshot.load().me.address(),
+            dice: inner.dice.clone(),
         })
     }
 }

@@ -63,10 +63,6 @@ enum Standing {
 }
 
 impl Address {
-    pub(super) fn next(&self) -> Option<Instant> {
-        self.won_at.filter(|_| self.standing == Standing::Kept)
-    }
-
     pub(super) fn is_yielded(&self) -> bool {
         self.standing == Standing::Yielded
     }
@@ -118,9 +114,15 @@ impl OwnNode {
         [Action::Publish, self.address_conflict(true)]
     }
 
+    /// When a conflict about this node's address counts as won.
+    pub(crate) fn next_address(&self) -> Option<Instant> {
+        let own = &self.address;
+        own.won_at.filter(|_| own.standing == Standing::Kept)
+    }
+
     /// Reports a conflict that counts as won by now.
     pub(crate) fn report_won_address(&mut self, now: Instant) -> Option<Action> {
-        self.address.next().filter(|at| *at <= now)?;
+        self.next_address().filter(|at| *at <= now)?;
         self.address.won_at = None;
         Some(self.address_conflict(false))
     }

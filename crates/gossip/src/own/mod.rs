@@ -129,11 +129,6 @@ impl OwnNode {
         self.record.life = life;
     }
 
-    /// When a conflict about this node's address counts as won.
-    pub(crate) fn next_address(&self) -> Option<Instant> {
-        self.address.next()
-    }
-
     /// This node has received something from a member. Before that, later generations at its address can only be those
     /// of earlier processes.
     pub(crate) const fn meet(&mut self) {

@@ -80,7 +80,7 @@ impl Spreading {
     pub(crate) fn stats(&self) -> GossipStats {
         GossipStats {
             asks_ignored: self.asks_ignored,
-            transmits_dropped: self.outbox.dropped(),
+            transmits_dropped: self.outbox.dropped,
             ..GossipStats::default()
         }
     }

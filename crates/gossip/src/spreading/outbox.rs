@@ -12,7 +12,8 @@ use crate::limits::TRANSMITS_MAX;
 pub(crate) struct Outbox {
     swim: VecDeque<(SocketAddr, Vec<u8>)>,
     rest: VecDeque<(SocketAddr, Vec<u8>)>,
-    dropped: u64,
+    /// How many payloads were dropped because a queue was full.
+    pub(super) dropped: u64,
 }
 
 impl Outbox {
@@ -38,11 +39,6 @@ impl Outbox {
 
     pub(crate) fn pop(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
         self.swim.pop_front().or_else(|| self.rest.pop_front())
-    }
-
-    /// How many payloads were dropped because a queue was full.
-    pub(crate) const fn dropped(&self) -> u64 {
-        self.dropped
     }
 }
 

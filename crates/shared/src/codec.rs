@@ -10,6 +10,8 @@
 //! offer   (5): number u32
 //! held    (6): number u32
 //! large   (7): (hash of name u64, time or version u64) …
+//! who     (8): process …      asks which of these are there
+//! here    (9): process …      answers it
 //!
 //! item = 6 | process | base varint | version varint | count u8 | count × value
 //!      | tag u8 (0 removed, 1 value, 2 share, 3 folded, 4 ephemeral value, 5 ended) | name: length varint, UTF-8
@@ -52,6 +54,8 @@ pub(crate) enum Kind {
     Offer = 5,
     Copied = 6,
     Large = 7,
+    Who = 8,
+    Here = 9,
 }
 
 impl Kind {
@@ -65,6 +69,8 @@ impl Kind {
             Self::Offer,
             Self::Copied,
             Self::Large,
+            Self::Who,
+            Self::Here,
         ];
         r.one_of("shared kind", 0, &all)
     }
@@ -256,6 +262,17 @@ fn read_value(r: &mut Reader<'_>, max: usize) -> Read<Bytes> {
     let bytes = r.bytes("item value")?;
     DecodeError::check("item value", bytes.len() <= max)?;
     Ok(Bytes::copy_from_slice(bytes))
+}
+
+/// Writes a payload that lists processes.
+pub(crate) fn write_processes(kind: Kind, all: &[Process]) -> Bytes {
+    compose(kind, |w| {
+        all.iter().try_for_each(|it| write_process(*it, w))
+    })
+}
+
+pub(crate) fn read_processes(r: &mut Reader<'_>) -> Read<Vec<Process>> {
+    core::iter::from_fn(|| (!r.is_empty()).then(|| read_process(r))).collect()
 }
 
 fn write_process(process: Process, w: &mut Writer<'_>) -> Result<(), Full> {

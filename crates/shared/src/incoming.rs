@@ -47,6 +47,8 @@ impl SharedData {
             Kind::Offer => self.on_offer(from, &mut r)?,
             Kind::Copied => self.on_copied(&mut r)?,
             Kind::Large => self.on_large(from, &mut r)?,
+            Kind::Who => self.on_who(from, &mut r)?,
+            Kind::Here => self.on_here(from, &mut r)?,
         }
         Ok(())
     }

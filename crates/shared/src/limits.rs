@@ -65,12 +65,15 @@ pub const NEWS_PEERS: usize = 4;
 /// How many items may wait to be sent as news. Further changes reach the peers by comparing.
 pub const NEWS_MAX: usize = 1 << 16;
 
-/// How long an ephemeral entry may have a writer that is not a peer before the entry ends. A node that joins may get
-/// entries before it knows the members, in a large cluster several seconds before.
+/// An ephemeral entry ends if neither this node nor a peer that it asks knows the writer for this long. A node that joins
+/// may get entries before it knows the members, in a large cluster several seconds before.
 pub const ORPHANED_FOR: Duration = Duration::from_secs(30);
 
-/// Entries of a writer that wrote again after they had ended are kept for longer each time, up to this.
-pub const ORPHANED_FOR_MAX: Duration = Duration::from_secs(240);
+/// How many peers are asked at a time about such a writer. Once one of them knows it, only that peer is asked.
+pub const WITNESSES_ASKED: usize = 32;
+
+/// How many writers one question names. Each takes at most 27 bytes. The others are asked about next time.
+pub(crate) const WRITERS_ASKED_MAX: usize = PAYLOAD_BYTES_MAX / 32;
 
 /// For how long a node remembers whose ephemeral entries have ended. By then all other nodes have ended them too.
 pub const ENDED_FOR: Duration = Duration::from_secs(600);

@@ -2,20 +2,29 @@
 //!
 //! No message says that such an entry ended. Each node learns from the membership that the writer is gone, and marks the
 //! entry as ended under the version of its last write. So all copies stay equal.
+//!
+//! A node may also have entries of a writer that it does not know: the writer is gone already, or its version works with
+//! some peers but not with this node. So the node asks its peers. It ends the entries only if none of them knows the
+//! writer.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    vec::Vec,
 };
-use core::{net::SocketAddr, time::Duration};
+use core::net::SocketAddr;
 
-use hobnob_wire::{Generation, Instant};
+use hobnob_wire::{Generation, Instant, Reader};
+use rand::seq::IndexedRandom;
 
 use crate::{
     clock::{Process, Time, Version},
+    codec::{Kind, Read, read_processes, write_processes},
     data::SharedData,
     item::{Content, Item, ItemKey, Slot},
-    limits::{ENDED_FOR, ENDED_MAX, ORPHANED_FOR, ORPHANED_FOR_MAX},
+    limits::{
+        ENDED_FOR, ENDED_MAX, ORPHANED_FOR, SYNC_INTERVAL, WITNESSES_ASKED, WRITERS_ASKED_MAX,
+    },
 };
 
 /// The processes that are there. Ephemeral entries depend on them.
@@ -37,20 +46,13 @@ struct Ended {
     at: Instant,
 }
 
-/// A writer that is not a peer. An entry can arrive before its writer is known, or after the writer is gone. Or the
-/// writer's version works with some peers, but not with this node. Such a writer writes its entries again whenever they
-/// end, so this node waits twice as long each time.
+/// A writer that is not a peer.
 #[derive(Clone, Copy, Debug)]
 struct Unknown {
+    /// When this node noticed that, or when a peer last said that the writer is there.
     since: Instant,
-    /// Its entries end after this time.
-    patience: Duration,
-}
-
-impl Unknown {
-    fn is_over(&self, now: Instant) -> bool {
-        self.since + self.patience <= now
-    }
+    /// That peer, until it is asked again.
+    witness: Option<SocketAddr>,
 }
 
 /// How the other nodes see a process. Its ephemeral entries depend on it.
@@ -118,30 +120,55 @@ impl SharedData {
         }
     }
 
-    /// Ends the entries whose writers have not been peers for too long.
+    /// Asks peers about the writers that this node does not know, and ends the entries of those that no peer knows.
     pub(crate) fn end_orphans(&mut self) {
         let now = self.now;
         let ended = &mut self.processes.ended;
         ended.retain(|_, it| now.saturating_since(it.at) < ENDED_FOR);
-        let writers: BTreeSet<Process> = self.entries.ephemeral_writers().collect();
+        let mut writers: BTreeSet<Process> = self.entries.ephemeral_writers().collect();
+        writers.retain(|writer| !self.is_here(*writer));
         let unknown = &mut self.processes.unknown;
-        unknown.retain(|writer, it| writers.contains(writer) || !it.is_over(now));
+        unknown.retain(|writer, _| writers.contains(writer));
+        let (mut doubted, mut witnesses) = (Vec::new(), BTreeSet::new());
         for writer in writers {
-            if self.is_here(writer) {
+            let (since, witness) = (now, None);
+            let it = self.processes.unknown.entry(writer);
+            let it = it.or_insert(Unknown { since, witness });
+            if it.since + ORPHANED_FOR <= now {
                 self.processes.unknown.remove(&writer);
-                continue;
-            }
-            let first = Unknown {
-                since: now,
-                patience: ORPHANED_FOR,
-            };
-            let it = self.processes.unknown.entry(writer).or_insert(first);
-            if it.is_over(now) {
-                it.since = now;
-                it.patience = (it.patience * 2).min(ORPHANED_FOR_MAX);
                 self.end_entries(writer);
+            } else if it.since + SYNC_INTERVAL <= now && doubted.len() < WRITERS_ASKED_MAX {
+                doubted.push(writer);
+                witnesses.insert(it.witness.take());
             }
         }
+        if witnesses.remove(&None) {
+            let some = self.sync.peers.sample(&mut self.rng, WITNESSES_ASKED);
+            witnesses.extend(some.copied().map(Some));
+        }
+        for to in witnesses.into_iter().flatten() {
+            self.outbox.push(to, write_processes(Kind::Who, &doubted));
+        }
+    }
+
+    /// Tells a peer which of the processes that it asks about are there.
+    pub(crate) fn on_who(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
+        let mut known = read_processes(r)?;
+        known.retain(|process| self.is_here(*process));
+        if !known.is_empty() {
+            self.outbox.push(from, write_processes(Kind::Here, &known));
+        }
+        Ok(())
+    }
+
+    /// Handles a peer's answer that these writers are there.
+    pub(crate) fn on_here(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
+        for writer in read_processes(r)? {
+            if let Some(it) = self.processes.unknown.get_mut(&writer) {
+                (it.since, it.witness) = (self.now, Some(from));
+            }
+        }
+        Ok(())
     }
 
     /// Returns an entry as this node counts it: it has ended if a later process runs at its writer's address, or if this

@@ -51,10 +51,14 @@ fn lived() -> (SharedData, Vec<Bytes>) {
     }
     // Nobody tells of large items where all are told directly.
     payloads.push(Bytes::from([&[7][..], &[1; 48]].concat()));
+    // Nobody asks about a writer that all know.
+    for kind in [8, 9] {
+        payloads.push(Bytes::from([&[kind, 4][..], &[1; 14]].concat()));
+    }
     let mut kinds: Vec<u8> = payloads.iter().map(|payload| payload[0]).collect();
     kinds.sort_unstable();
     kinds.dedup();
-    assert_eq!(kinds, [0, 1, 2, 3, 4, 5, 6, 7], "there is one of each kind");
+    assert_eq!(kinds, Vec::from_iter(0..10), "there is one of each kind");
     (a, payloads)
 }
 
@@ -66,7 +70,7 @@ fn answered(copy: &mut SharedData) -> usize {
 
 proptest! {
     #[test]
-    fn any_bytes_are_survived(payload in prop::collection::vec(any::<u8>(), 0..300), kind in 0..9u8) {
+    fn any_bytes_are_survived(payload in prop::collection::vec(any::<u8>(), 0..300), kind in 0..11u8) {
         let (mut copy, _) = lived();
         let mut bytes = vec![kind];
         bytes.extend(payload);

@@ -166,19 +166,36 @@ fn an_entry_of_an_earlier_process_does_not_displace_what_its_successor_wrote() {
     assert_eq!(net.everywhere("guest/ada"), vec![here("again"); 3]);
 }
 
-/// Nodes of three versions, of which the first and the last do not work together.
+/// Nodes of three versions, of which the first and the last do not work together. Only node 0 has the second one.
+fn bridged(seed: u64, side: usize) -> Net {
+    let mut net = Net::new(seed, 1 + 2 * side);
+    let nodes = Vec::from_iter(1..=2 * side);
+    net.cut(&nodes[..side], &nodes[side..]);
+    net.set_ephemeral(1, "guest/ada", "at 1");
+    net
+}
+
 #[test]
 fn entries_stay_that_come_from_a_stranger_by_way_of_a_peer() {
-    let mut net = Net::new(9, 3);
-    net.cut(&[0], &[2]);
-    net.set_ephemeral(0, "guest/ada", "at 0");
-    net.run(20 * ORPHANED_FOR);
-    let mut ended = 0;
-    while let Some(event) = net.at(1).poll_event() {
-        ended += u32::from(matches!(event, Event::Removed { .. }));
+    for side in [1, 20] {
+        let mut net = bridged(9, side);
+        net.run(20 * ORPHANED_FOR);
+        while let Some(event) = net.at(0).poll_event() {
+            assert!(!matches!(event, Event::Removed { .. }), "{side}: {event:?}");
+        }
+        let everywhere = vec![here("at 1"); 1 + 2 * side];
+        assert_eq!(net.everywhere("guest/ada"), everywhere);
     }
-    assert!(ended <= 5, "ended {ended} times");
-    assert_eq!(net.everywhere("guest/ada"), vec![here("at 0"); 3]);
+}
+
+#[test]
+fn entries_of_a_stranger_end_when_no_peer_knows_it_any_more() {
+    let mut net = bridged(9, 2);
+    net.run(4 * ORPHANED_FOR);
+    net.kill(0);
+    net.run(ORPHANED_FOR + 20 * SECOND);
+    let ada = here("at 1");
+    assert_eq!(net.everywhere("guest/ada"), [ada.clone(), ada, None, None]);
 }
 
 #[test]

@@ -45,10 +45,8 @@ const TELLING_ROUNDS: usize = 3;
 const CANCELS_ARRIVE_WITHIN: Duration = Duration::from_secs(1);
 
 /// How long it may take until the ephemeral entries are those of the live processes: some comparisons after a copy has
-/// given up a writer. That takes twice as long if the copy gave it up once before, during the faults.
-const PRESENCE_WITHIN: Duration = ORPHANED_FOR
-    .saturating_mul(2)
-    .saturating_add(SYNC_INTERVAL.saturating_mul(4));
+/// given up a writer.
+const PRESENCE_WITHIN: Duration = ORPHANED_FOR.saturating_add(SYNC_INTERVAL.saturating_mul(6));
 
 /// Runs the end of a day.
 pub(super) fn run(sim: &mut Sim<Crew>, plan: &Plan) {
@@ -63,7 +61,8 @@ pub(super) fn run(sim: &mut Sim<Crew>, plan: &Plan) {
         sim.app.model.blame(violation);
     } else {
         everywhere(sim, WAKE_COMPARED);
-        if let Err(violation) = wait(sim, PRESENCE_WITHIN, wrong_presence) {
+        let presence = wait(sim, PRESENCE_WITHIN, wrong_presence);
+        if let Err(violation) = presence.and_then(|()| presence_stays(sim)) {
             sim.app.model.blame(violation);
         }
     }
@@ -209,6 +208,22 @@ fn wrong_presence(sim: &Sim<Crew>) -> Option<Violation> {
         value: copies.into(),
         bound: 0.0,
     })
+}
+
+/// Checks that no node ends the entries of a live writer that only its peers work with.
+fn presence_stays(sim: &mut Sim<Crew>) -> Result<(), Violation> {
+    if !sim.app.model.has_bridge() {
+        return Ok(());
+    }
+    // A node may have begun to wait for such a writer during the faults.
+    sim.run_for(ORPHANED_FOR);
+    wait(sim, PRESENCE_WITHIN, wrong_presence)?;
+    let end = sim.now() + ORPHANED_FOR + SYNC_INTERVAL;
+    while sim.now() < end {
+        sim.run_for(LOOK_EVERY);
+        wrong_presence(sim).map_or(Ok(()), Err)?;
+    }
+    Ok(())
 }
 
 /// Lets all nodes read the values of all others, as soon as they have received the last version. Then nodes that are

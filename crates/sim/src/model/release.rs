@@ -70,6 +70,13 @@ impl Processes {
 }
 
 impl Model {
+    /// Whether two living processes share data although they do not work together.
+    pub fn has_bridge(&self) -> bool {
+        let all = || self.processes.running().map(|(it, _)| it);
+        let are_apart = |one, other| !self.processes.work_together(one, other);
+        all().any(|a| all().any(|b| are_apart(a, b) && self.share_with_each_other(a, b)))
+    }
+
     /// Whether two living processes must end up with the same shared data. A process that is hidden because of its name
     /// is in no view, so it need not receive everything.
     pub fn share_with_each_other(&self, one: ProcessId, other: ProcessId) -> bool {

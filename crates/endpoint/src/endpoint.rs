@@ -285,6 +285,7 @@ impl Endpoint {
     }
 
     /// When [`Endpoint::handle_timeout`] has to be called, at the latest.
+    #[inline]
     pub fn poll_timeout(&self) -> Option<Deadline<TimeoutReason>> {
         use TimeoutReason as Reason;
         let deadline = |at, reason| Deadline { at, reason };

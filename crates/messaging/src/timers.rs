@@ -58,6 +58,7 @@ impl Messaging {
     }
 
     /// Returns when to call [`Messaging::handle_timeout`], and why. Calling it earlier changes nothing.
+    #[inline]
     pub fn poll_timeout(&self) -> Option<Deadline<TimeoutReason>> {
         use TimeoutReason as Reason;
         let common = &self.common;

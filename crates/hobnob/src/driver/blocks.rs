@@ -36,15 +36,15 @@ impl Blocks {
         }
     }
 
-    /// Returns all blocks, to receive into.
-    pub(super) fn each(&mut self) -> impl Iterator<Item = &mut [u8]> {
-        self.buffer.chunks_exact_mut(BLOCK_BYTES)
+    /// Returns all blocks and their descriptions, to receive into.
+    pub(super) fn each(&mut self) -> (impl Iterator<Item = &mut [u8]>, &mut [RecvMeta]) {
+        (self.buffer.chunks_exact_mut(BLOCK_BYTES), &mut self.metas)
     }
 
     /// Copies one datagram into the `index`th block of a batch, and cuts it off at the end of the block. Returns false
     /// if a batch has no such block.
     pub(crate) fn fill(&mut self, index: usize, from: SocketAddr, datagram: &[u8]) -> bool {
-        let Some(block) = self.each().nth(index) else {
+        let Some(block) = self.each().0.nth(index) else {
             return false;
         };
         let len = datagram.len().min(block.len());

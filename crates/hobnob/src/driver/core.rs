@@ -99,6 +99,7 @@ impl Core {
     }
 
     /// Returns when [`Core::handle_timeout`] must be called, at the latest.
+    #[inline(never)]
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         let endpoint = self.endpoint.poll_timeout().map(|deadline| deadline.at);
         let parked = self.parked.next_deadline();

@@ -7,7 +7,7 @@ use std::{
 };
 
 use hobnob_endpoint::wire::Transmit;
-use quinn_udp::{RecvMeta, UdpSockRef, UdpSocketState};
+use quinn_udp::{UdpSockRef, UdpSocketState};
 use tokio::io::{Interest, unix::AsyncFd};
 
 use super::{
@@ -55,8 +55,8 @@ impl UdpSocket {
         let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
         let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
         let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
-        // quinn-udp asks for the ECN bits of each datagram, which Hobnob does not use.
-        let _ = socket.set_recv_tos_v4(false);
+        #[cfg(target_os = "linux")]
+        ask_for_less(&socket, addr);
         let io = register(socket.into(), Interest::READABLE)?;
         Ok(Self {
             io,
@@ -182,20 +182,30 @@ impl UdpSocket {
     }
 
     fn read(&self, blocks: &mut Blocks) -> io::Result<usize> {
-        let mut metas = [RecvMeta::default(); BLOCKS];
-        let mut buffers = blocks.each();
+        let (mut buffers, metas) = blocks.each();
         let mut slices: [IoSliceMut<'_>; BLOCKS] =
             std::array::from_fn(|_| IoSliceMut::new(buffers.next().unwrap_or_default()));
         let socket = UdpSockRef::from(self.io.get_ref());
-        let received = self.state.recv(socket, &mut slices, &mut metas)?;
+        let received = self.state.recv(socket, &mut slices, metas)?;
         if self.is_dual {
             for meta in &mut metas[..received] {
                 meta.addr.set_ip(meta.addr.ip().to_canonical());
             }
         }
-        drop(buffers);
-        blocks.metas = metas;
         Ok(received)
+    }
+}
+
+/// Switches off what quinn-udp asks the kernel to report with each datagram, and Hobnob does not use. While any socket
+/// asks for timestamps, the kernel reads the clock for all packets of the machine.
+#[cfg(target_os = "linux")]
+fn ask_for_less(socket: &socket2::Socket, bound: SocketAddr) {
+    use nix::sys::socket::{setsockopt, sockopt};
+    let _ = socket.set_recv_tos_v4(false);
+    let _ = setsockopt(socket, sockopt::ReceiveTimestampns, &false);
+    if bound.is_ipv4() && !bound.ip().is_unspecified() {
+        // All datagrams were sent to the same address.
+        let _ = setsockopt(socket, sockopt::Ipv4PacketInfo, &false);
     }
 }
 

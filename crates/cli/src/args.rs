@@ -144,6 +144,7 @@ pub(crate) struct Target {
         long,
         value_name = "FILE",
         env = "HOBNOB_ADMIN_TOKEN_FILE",
+        value_parser = config::path_or_nothing(),
         hide_env_values = true
     )]
     pub(crate) token_file: Option<PathBuf>,

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
@@ -25,6 +26,7 @@ pub(crate) struct NodeArgs {
         long,
         value_name = "FILE",
         env = "HOBNOB_CONFIG",
+        value_parser = path_or_nothing(),
         hide_env_values = true
     )]
     pub(super) config: Option<PathBuf>,
@@ -32,6 +34,11 @@ pub(crate) struct NodeArgs {
     // end of stdin then cannot leave nodes behind.
     #[arg(long, hide = true)]
     pub(crate) exit_with_stdin: bool,
+}
+
+/// Parses a path that may be empty, because an empty variable counts as unset. clap's own parser refuses it.
+pub(crate) fn path_or_nothing() -> impl TypedValueParser<Value = PathBuf> {
+    OsStringValueParser::new().map(PathBuf::from)
 }
 
 impl Args for Settings {

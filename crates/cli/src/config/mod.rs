@@ -16,7 +16,7 @@ use hobnob::{Mesh, MeshBuilder, Value};
 
 use crate::failure::Failure;
 pub(crate) use file::read_file;
-pub(crate) use flags::NodeArgs;
+pub(crate) use flags::{NodeArgs, path_or_nothing};
 pub(crate) use parse::{host_and_port, seconds, token};
 pub(crate) use settings::Settings;
 

@@ -45,6 +45,20 @@ fn cli_config_precedence() {
 }
 
 #[test]
+fn cli_config_takes_an_empty_path_for_none() {
+    let mut command = hobnob();
+    command.args(["node", "--type=udp", "--admin=127.0.0.1:0"]);
+    let node = Process::spawn(command.env("HOBNOB_CONFIG", ""));
+    let ready: Value = node.line("ready", |line| serde_json::from_str(line).ok());
+    let admin = ready["admin"].as_str().expect("a flag asks for it");
+
+    let mut command = hobnob();
+    command.args(["members", "-o", "json", "--admin", admin]);
+    command.env("HOBNOB_ADMIN_TOKEN_FILE", "");
+    assert_eq!(finish(command).json()[0]["type"], "udp");
+}
+
+#[test]
 fn cli_config_names_the_origin_of_a_wrong_value() {
     let scratch = Scratch::new("origin");
     let file = scratch.file("hobnob.toml", "type = \"udp\"\nbind = \"from-file\"\n");

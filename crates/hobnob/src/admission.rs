@@ -42,7 +42,7 @@ pub struct Admission {
 
 #[derive(Debug)]
 struct Inner {
-    standing: Mutex<Standing>,
+    flags: Mutex<Flags>,
     offline: SetOnce<()>,
     /// How many permits are in use, and how many of them are for clients. A watch channel, so that a task that waits
     /// for zero misses no change.
@@ -51,13 +51,13 @@ struct Inner {
 
 /// The flags from which the node's state follows.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Standing {
+pub(crate) struct Flags {
     pub(crate) is_ready: bool,
     pub(crate) is_taken: bool,
     pub(crate) is_offline: bool,
 }
 
-impl Standing {
+impl Flags {
     const fn state(self) -> DeclaredState {
         match self {
             Self {
@@ -97,7 +97,7 @@ pub struct Permit {
 impl Admission {
     pub(crate) fn new() -> Self {
         let inner = Inner {
-            standing: Mutex::new(Standing {
+            flags: Mutex::new(Flags {
                 is_ready: true,
                 is_taken: false,
                 is_offline: false,
@@ -165,21 +165,21 @@ impl Admission {
         }
     }
 
-    pub(crate) fn standing(&self) -> Standing {
-        *self.inner.standing.lock()
+    pub(crate) fn flags(&self) -> Flags {
+        *self.inner.flags.lock()
     }
 
     pub(crate) fn state(&self) -> DeclaredState {
-        self.standing().state()
+        self.flags().state()
     }
 
     /// Changes the flags. Returns the new state if the state has changed.
-    pub(crate) fn change(&self, change: impl FnOnce(&mut Standing)) -> Option<DeclaredState> {
-        let mut standing = self.inner.standing.lock();
-        let before = standing.state();
-        change(&mut standing);
-        let state = standing.state();
-        drop(standing);
+    pub(crate) fn change(&self, change: impl FnOnce(&mut Flags)) -> Option<DeclaredState> {
+        let mut flags = self.inner.flags.lock();
+        let before = flags.state();
+        change(&mut flags);
+        let state = flags.state();
+        drop(flags);
         if state == DeclaredState::Offline {
             let _ = self.inner.offline.set(());
         }

@@ -60,12 +60,12 @@ impl Mesh {
         let inner = &self.inner;
         let is_first = || inner.clock.now() >= inner.settings.first_from && !self.is_unreachable();
         let has_joined = inner.has_met.load(Ordering::Relaxed) || is_first();
-        let standing = inner.admission.standing();
+        let flags = inner.admission.flags();
         Readiness {
             joined: has_joined && self.refusal().is_none(),
             synced: self.is_synced(),
-            declared: standing.is_ready,
-            staying: !standing.is_offline,
+            declared: flags.is_ready,
+            staying: !flags.is_offline,
         }
     }
 

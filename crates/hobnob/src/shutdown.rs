@@ -220,7 +220,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     }
     let notice = Instant::now() + notice(mesh);
     let until = after(inner.settings.shutdown_timeout);
-    mesh.declare(|standing| standing.is_offline = true);
+    mesh.declare(|flags| flags.is_offline = true);
     let end_work = async {
         let _ = timeout_at(until, inner.admission.all_returned()).await;
         if !inner.core().endpoint.members().is_alone() {

@@ -40,7 +40,7 @@ const WON_PERIODS: u32 = 5;
 /// The state of this node's claim to its address.
 #[derive(Debug, Default)]
 pub(super) struct Address {
-    standing: Standing,
+    tenure: Tenure,
     defences: u8,
     defended_at: Instant,
     /// When the conflict counts as won. Not set by the first defence, which is usually against an earlier run of this
@@ -53,7 +53,7 @@ pub(super) struct Address {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Standing {
+enum Tenure {
     #[default]
     Kept,
     /// Other members have to be asked which process they reach there.
@@ -64,13 +64,13 @@ enum Standing {
 
 impl Address {
     pub(super) fn is_yielded(&self) -> bool {
-        self.standing == Standing::Yielded
+        self.tenure == Tenure::Yielded
     }
 }
 
 impl OwnNode {
     pub(crate) fn is_address_contested(&self) -> bool {
-        self.address.standing == Standing::Contested
+        self.address.tenure == Tenure::Contested
     }
 
     /// The process that has this node's address, after this node has given it up.
@@ -99,7 +99,7 @@ impl OwnNode {
     /// that it has heard of at its address.
     pub(crate) fn keep_address(&mut self, now: Instant) -> Vec<Action> {
         let was_yielded = self.address.is_yielded();
-        self.address.standing = Standing::Kept;
+        self.address.tenure = Tenure::Kept;
         self.defend_no_more(now);
         let seen = self.address.latest.max(self.record.life.generation);
         let renewed = self.life_above(seen).map(Action::Renew);
@@ -109,7 +109,7 @@ impl OwnNode {
 
     /// Gives up the address, because the members reach another process there.
     pub(crate) fn yield_address(&mut self) -> [Action; 2] {
-        self.address.standing = Standing::Yielded;
+        self.address.tenure = Tenure::Yielded;
         self.address.won_at = None;
         [Action::Publish, self.address_conflict(true)]
     }
@@ -117,7 +117,7 @@ impl OwnNode {
     /// When a conflict about this node's address counts as won.
     pub(crate) fn next_address(&self) -> Option<Instant> {
         let own = &self.address;
-        own.won_at.filter(|_| own.standing == Standing::Kept)
+        own.won_at.filter(|_| own.tenure == Tenure::Kept)
     }
 
     /// Reports a conflict that counts as won by now.
@@ -133,7 +133,7 @@ impl OwnNode {
         let period = self.config.probe_period;
         let own = &mut self.address;
         own.latest = own.latest.max(seen);
-        if own.standing != Standing::Kept {
+        if own.tenure != Tenure::Kept {
             return None;
         }
         if self.has_company {
@@ -141,7 +141,7 @@ impl OwnNode {
                 own.defences = 0;
             }
             if own.defences == DEFENCES_MAX {
-                own.standing = Standing::Contested;
+                own.tenure = Tenure::Contested;
                 return None;
             }
             own.defences += 1;

@@ -153,10 +153,10 @@ impl Spreading {
                 Rumour::Forgotten(life) => Some(Item::Forgotten(life)),
                 Rumour::Record(addr) => directory.record_to_send(addr),
             };
-            match item {
+            match item.map(|item| packer.push(&item)) {
                 None => self.news.remove(&rumour),
-                Some(item) if packer.push(&item) => packed.push(rumour),
-                Some(_) => break,
+                Some(true) => packed.push(rumour),
+                Some(false) => break,
             }
         }
         let limit = self.config.news_transmissions(directory.size());

@@ -163,7 +163,7 @@ impl Options {
         let inner = Inner::new(endpoint, socket.clone(), clock, settings, handlers);
         let inner = Arc::new(inner);
         let mesh = Mesh::from_inner(inner.clone());
-        mesh.declare(|standing| standing.is_ready = !self.manual_ready);
+        mesh.declare(|flags| flags.is_ready = !self.manual_ready);
         tokio::spawn(driver::run(&inner, socket));
         let remembered = self.peers_file.map(|path| {
             let remembered = Arc::new(Remembered::read(&path));

@@ -11,7 +11,7 @@ use hobnob_endpoint::{
 };
 
 use crate::{
-    admission::{Admission, Standing},
+    admission::{Admission, Flags},
     builder::MeshBuilder,
     driver::Inner,
     error::{AddressTaken, NameTaken, Refusal},
@@ -244,17 +244,17 @@ impl Mesh {
     /// Ends the state Starting of a node that was built with [`manual_ready`](MeshBuilder::manual_ready). From now on
     /// other nodes give it work. Has no effect on a node that is not Starting.
     pub fn set_ready(&self) {
-        self.declare(|standing| standing.is_ready = true);
+        self.declare(|flags| flags.is_ready = true);
     }
 
     /// Sets the state to Taken: the node takes no new clients, but new work from the clients that it has. `false`
     /// returns it to Online. A node that is still Starting becomes Taken once it is ready. On an Offline node this has
     /// no effect.
     pub fn set_taken(&self, taken: bool) {
-        self.declare(|standing| standing.is_taken = taken);
+        self.declare(|flags| flags.is_taken = taken);
     }
 
-    pub(crate) fn declare(&self, change: impl FnOnce(&mut Standing)) {
+    pub(crate) fn declare(&self, change: impl FnOnce(&mut Flags)) {
         let state = self.inner.change(|core, now| {
             let state = self.inner.admission.change(change);
             if let Some(state) = state {

@@ -8,10 +8,10 @@
 //!              range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
 //! done    (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64
 //! offer   (5): number u32
-//! held    (6): number u32
+//! copied  (6): number u32
 //! large   (7): (hash of name u64, time or version u64) …
-//! who     (8): process …      asks which of these are there
-//! here    (9): process …      answers it
+//! who     (8): process …
+//! seen    (9): (process, seconds since it was seen u8) …
 //!
 //! item = 6 | process | base varint | version varint | count u8 | count × value
 //!      | tag u8 (0 removed, 1 value, 2 share, 3 folded, 4 ephemeral value, 5 ended) | name: length varint, UTF-8
@@ -55,7 +55,7 @@ pub(crate) enum Kind {
     Copied = 6,
     Large = 7,
     Who = 8,
-    Here = 9,
+    Seen = 9,
 }
 
 impl Kind {
@@ -70,7 +70,7 @@ impl Kind {
             Self::Copied,
             Self::Large,
             Self::Who,
-            Self::Here,
+            Self::Seen,
         ];
         r.one_of("shared kind", 0, &all)
     }
@@ -264,23 +264,12 @@ fn read_value(r: &mut Reader<'_>, max: usize) -> Read<Bytes> {
     Ok(Bytes::copy_from_slice(bytes))
 }
 
-/// Writes a payload that lists processes.
-pub(crate) fn write_processes(kind: Kind, all: &[Process]) -> Bytes {
-    compose(kind, |w| {
-        all.iter().try_for_each(|it| write_process(*it, w))
-    })
-}
-
-pub(crate) fn read_processes(r: &mut Reader<'_>) -> Read<Vec<Process>> {
-    core::iter::from_fn(|| (!r.is_empty()).then(|| read_process(r))).collect()
-}
-
-fn write_process(process: Process, w: &mut Writer<'_>) -> Result<(), Full> {
+pub(crate) fn write_process(process: Process, w: &mut Writer<'_>) -> Result<(), Full> {
     w.addr(process.addr)?;
     w.u64(process.generation.0)
 }
 
-fn read_process(r: &mut Reader<'_>) -> Read<Process> {
+pub(crate) fn read_process(r: &mut Reader<'_>) -> Read<Process> {
     let field = "item process";
     Ok(Process {
         addr: r.addr(field)?,

@@ -48,7 +48,7 @@ impl SharedData {
             Kind::Copied => self.on_copied(&mut r)?,
             Kind::Large => self.on_large(from, &mut r)?,
             Kind::Who => self.on_who(from, &mut r)?,
-            Kind::Here => self.on_here(from, &mut r)?,
+            Kind::Seen => self.on_seen(&mut r)?,
         }
         Ok(())
     }

@@ -65,15 +65,20 @@ pub const NEWS_PEERS: usize = 4;
 /// How many items may wait to be sent as news. Further changes reach the peers by comparing.
 pub const NEWS_MAX: usize = 1 << 16;
 
-/// An ephemeral entry ends if neither this node nor a peer that it asks knows the writer for this long. A node that joins
-/// may get entries before it knows the members, in a large cluster several seconds before.
+/// An ephemeral entry ends if this node does not know the writer, and no node has seen it for this long. A node that
+/// joins may get entries before it knows the members, in a large cluster several seconds before.
 pub const ORPHANED_FOR: Duration = Duration::from_secs(30);
 
-/// How many peers are asked at a time about such a writer. Once one of them knows it, only that peer is asked.
-pub const WITNESSES_ASKED: usize = 32;
+/// How many random peers are asked at a time about such writers. What a single node has seen then reaches a thousand
+/// nodes in less than [`ORPHANED_FOR`].
+pub const WHO_PEERS: usize = 8;
 
-/// How many writers one question names. Each takes at most 27 bytes. The others are asked about next time.
-pub(crate) const WRITERS_ASKED_MAX: usize = PAYLOAD_BYTES_MAX / 32;
+/// The shortest time between two such questions. Usually there is one with each comparison.
+pub const WHO_PAUSE: Duration = Duration::from_millis(2_500);
+
+/// How many writers a question names, and its answer. Each takes at most 28 bytes. If there are more, some are chosen at
+/// random.
+pub(crate) const WHO_WRITERS_MAX: usize = PAYLOAD_BYTES_MAX / 32;
 
 /// For how long a node remembers whose ephemeral entries have ended. By then all other nodes have ended them too.
 pub const ENDED_FOR: Duration = Duration::from_secs(600);

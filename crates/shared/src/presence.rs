@@ -4,27 +4,26 @@
 //! entry as ended under the version of its last write. So all copies stay equal.
 //!
 //! A node may also have entries of a writer that it does not know: the writer is gone already, or its version works with
-//! some peers but not with this node. So the node asks its peers. It ends the entries only if none of them knows the
-//! writer.
+//! some nodes but not with this one. So the node asks a few peers how long ago the writer was last seen. They tell what
+//! they know themselves, or what they were told. That time only grows as it is passed on, so nodes cannot keep a dead
+//! writer's entries by telling each other.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
     vec::Vec,
 };
-use core::net::SocketAddr;
+use core::{net::SocketAddr, time::Duration};
 
 use hobnob_wire::{Generation, Instant, Reader};
 use rand::seq::IndexedRandom;
 
 use crate::{
     clock::{Process, Time, Version},
-    codec::{Kind, Read, read_processes, write_processes},
+    codec::{Kind, Read, compose, read_process, write_process},
     data::SharedData,
     item::{Content, Item, ItemKey, Slot},
-    limits::{
-        ENDED_FOR, ENDED_MAX, ORPHANED_FOR, SYNC_INTERVAL, WITNESSES_ASKED, WRITERS_ASKED_MAX,
-    },
+    limits::{ENDED_FOR, ENDED_MAX, ORPHANED_FOR, WHO_PAUSE, WHO_PEERS, WHO_WRITERS_MAX},
 };
 
 /// The processes that are there. Ephemeral entries depend on them.
@@ -33,6 +32,8 @@ pub(crate) struct Processes {
     live: BTreeMap<SocketAddr, Generation>,
     /// Writers of entries that are not peers.
     unknown: BTreeMap<Process, Unknown>,
+    /// Peers are not asked about them before this time.
+    quiet_until: Instant,
     /// Writers whose entries have ended lately. Other copies may still have these entries.
     ended: BTreeMap<Process, Ended>,
     standing: Standing,
@@ -49,10 +50,10 @@ struct Ended {
 /// A writer that is not a peer.
 #[derive(Clone, Copy, Debug)]
 struct Unknown {
-    /// When this node noticed that, or when a peer last said that the writer is there.
+    /// When this node noticed that, or the later time at which another node has seen the writer.
     since: Instant,
-    /// That peer, until it is asked again.
-    witness: Option<SocketAddr>,
+    /// Whether it is the latter.
+    was_seen: bool,
 }
 
 /// How the other nodes see a process. Its ephemeral entries depend on it.
@@ -129,43 +130,66 @@ impl SharedData {
         writers.retain(|writer| !self.is_here(*writer));
         let unknown = &mut self.processes.unknown;
         unknown.retain(|writer, _| writers.contains(writer));
-        let (mut doubted, mut witnesses) = (Vec::new(), BTreeSet::new());
+        let mut doubted = Vec::new();
         for writer in writers {
-            let (since, witness) = (now, None);
+            let (since, was_seen) = (now, false);
             let it = self.processes.unknown.entry(writer);
-            let it = it.or_insert(Unknown { since, witness });
-            if it.since + ORPHANED_FOR <= now {
+            let since = it.or_insert(Unknown { since, was_seen }).since;
+            if since + ORPHANED_FOR <= now {
                 self.processes.unknown.remove(&writer);
                 self.end_entries(writer);
-            } else if it.since + SYNC_INTERVAL <= now && doubted.len() < WRITERS_ASKED_MAX {
+            } else if since + WHO_PAUSE <= now {
                 doubted.push(writer);
-                witnesses.insert(it.witness.take());
             }
         }
-        if witnesses.remove(&None) {
-            let some = self.sync.peers.sample(&mut self.rng, WITNESSES_ASKED);
-            witnesses.extend(some.copied().map(Some));
-        }
-        for to in witnesses.into_iter().flatten() {
-            self.outbox.push(to, write_processes(Kind::Who, &doubted));
+        if !doubted.is_empty() && self.processes.quiet_until <= now {
+            self.processes.quiet_until = now + WHO_PAUSE;
+            let mut some = doubted.sample(&mut self.rng, WHO_WRITERS_MAX);
+            let payload = compose(Kind::Who, |w| some.try_for_each(|it| write_process(*it, w)));
+            for to in self.sync.peers.sample(&mut self.rng, WHO_PEERS) {
+                self.outbox.push(*to, payload.clone());
+            }
         }
     }
 
-    /// Tells a peer which of the processes that it asks about are there.
+    /// Tells a peer how long ago the processes that it asks about were seen.
     pub(crate) fn on_who(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
-        let mut known = read_processes(r)?;
-        known.retain(|process| self.is_here(*process));
-        if !known.is_empty() {
-            self.outbox.push(from, write_processes(Kind::Here, &known));
+        let mut seen = Vec::new();
+        while !r.is_empty() && seen.len() < WHO_WRITERS_MAX {
+            let process = read_process(r)?;
+            seen.extend(self.seconds_since_seen(process).map(|ago| (process, ago)));
+        }
+        if !seen.is_empty() {
+            let payload = compose(Kind::Seen, |w| {
+                let mut all = seen.into_iter();
+                all.try_for_each(|(it, ago)| write_process(it, w).and_then(|()| w.u8(ago)))
+            });
+            self.outbox.push(from, payload);
         }
         Ok(())
     }
 
-    /// Handles a peer's answer that these writers are there.
-    pub(crate) fn on_here(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
-        for writer in read_processes(r)? {
+    /// Returns how long ago this node or another one has seen a process, rounded up.
+    fn seconds_since_seen(&self, process: Process) -> Option<u8> {
+        if self.is_here(process) {
+            return Some(0);
+        }
+        let it = self.processes.unknown.get(&process);
+        let ago = self
+            .now
+            .saturating_since(it.filter(|it| it.was_seen)?.since);
+        u8::try_from(ago.as_secs() + 1).ok()
+    }
+
+    /// Handles a peer's answer.
+    pub(crate) fn on_seen(&mut self, r: &mut Reader<'_>) -> Read {
+        while !r.is_empty() {
+            let writer = read_process(r)?;
+            let ago = Duration::from_secs(r.u8("shared seconds")?.into());
             if let Some(it) = self.processes.unknown.get_mut(&writer) {
-                (it.since, it.witness) = (self.now, Some(from));
+                let later = self.now.saturating_since(it.since).saturating_sub(ago);
+                it.since = it.since + later;
+                it.was_seen |= !later.is_zero();
             }
         }
         Ok(())

@@ -52,9 +52,8 @@ fn lived() -> (SharedData, Vec<Bytes>) {
     // Nobody tells of large items where all are told directly.
     payloads.push(Bytes::from([&[7][..], &[1; 48]].concat()));
     // Nobody asks about a writer that all know.
-    for kind in [8, 9] {
-        payloads.push(Bytes::from([&[kind, 4][..], &[1; 14]].concat()));
-    }
+    payloads.push(Bytes::from([&[8, 4][..], &[1; 14]].concat()));
+    payloads.push(Bytes::from([&[9, 4][..], &[1; 15]].concat()));
     let mut kinds: Vec<u8> = payloads.iter().map(|payload| payload[0]).collect();
     kinds.sort_unstable();
     kinds.dedup();

@@ -177,7 +177,7 @@ fn bridged(seed: u64, side: usize) -> Net {
 
 #[test]
 fn entries_stay_that_come_from_a_stranger_by_way_of_a_peer() {
-    for side in [1, 20] {
+    for side in [1, 20, 100] {
         let mut net = bridged(9, side);
         net.run(20 * ORPHANED_FOR);
         while let Some(event) = net.at(0).poll_event() {
@@ -189,13 +189,24 @@ fn entries_stay_that_come_from_a_stranger_by_way_of_a_peer() {
 }
 
 #[test]
+fn entries_stay_that_come_from_a_stranger_by_way_of_two_nodes() {
+    let mut net = Net::new(9, 4);
+    net.cut(&[0], &[2, 3]);
+    net.cut(&[1], &[3]);
+    net.set_ephemeral(0, "guest/ada", "at 0");
+    let written = net.at(0).get("guest/ada");
+    net.run(20 * ORPHANED_FOR);
+    assert_eq!(net.at(3).get("guest/ada"), written);
+}
+
+#[test]
 fn entries_of_a_stranger_end_when_no_peer_knows_it_any_more() {
-    let mut net = bridged(9, 2);
+    let mut net = bridged(9, 12);
     net.run(4 * ORPHANED_FOR);
     net.kill(0);
     net.run(ORPHANED_FOR + 20 * SECOND);
-    let ada = here("at 1");
-    assert_eq!(net.everywhere("guest/ada"), [ada.clone(), ada, None, None]);
+    let sides = [vec![here("at 1"); 12], vec![None; 12]];
+    assert_eq!(net.everywhere("guest/ada"), sides.concat());
 }
 
 #[test]

@@ -100,7 +100,8 @@
 //! - *Partitions.* If the older node cannot be reached, the newer one has the name on its side. When the network is back, both
 //!   are alive and established: the one with the smaller generation keeps the name.
 //! - *Wrong accusations.* A live node may be declared dead because its answers got lost. It comes back under its next life.
-//!   The node that accused it does not ask again. It yields.
+//!   The node that accused it does not do so again. It yields once it has an answer, or after four probe periods. It
+//!   waits because the news of the next life may be old, and the holder dead by now.
 //!
 //! Nodes without a name are never in conflict.
 //!

@@ -33,7 +33,7 @@ pub(super) struct Claim {
     is_settled: bool,
     /// The namesake that this node asks whether it is alive.
     ask: Option<(Life, Check)>,
-    /// The last namesake that did not answer and was declared dead. If it comes back, it is alive.
+    /// The last namesake that did not answer and was declared dead. If it comes back, this node does not accuse it again.
     missed: Option<Identity>,
     /// The node that has the name while this node yields.
     refused_by: Option<Identity>,
@@ -161,13 +161,12 @@ impl OwnNode {
     /// A new node gives up its name once the older holder replies. A node that holds its name already waits as long as
     /// the other nodes do, because the rival may be new and give up the name itself.
     fn ask(&mut self, now: Instant, rival: Life, is_older: bool, is_settled: bool) -> Step {
-        if self.claim.missed == Some(rival.identity()) {
-            return Step::Yield;
-        }
+        // The news that it is back may be older than its death. Then other nodes find that out while this node waits.
+        let is_back = self.claim.missed == Some(rival.identity());
         let config = &self.config;
-        let (asks, pause, at_once) = if is_settled {
+        let (asks, pause, at_once) = if is_settled || is_back {
             let pause = config.probe_period / ASKS_PER_PERIOD;
-            (KEEPS_PERIODS * ASKS_PER_PERIOD, pause, false)
+            (KEEPS_PERIODS * ASKS_PER_PERIOD, pause, is_back)
         } else {
             // At 30 % loss in both directions, all questions fail once in two hundred times. Other nodes do not rely on
             // that: they ask too.
@@ -182,7 +181,7 @@ impl OwnNode {
         };
         *whom = rival;
         let is_over = ask.ends_at <= now;
-        if ask.answers > 0 && (at_once || is_over) {
+        if ask.answers > 0 && (at_once || is_over) || is_back && is_over {
             Step::Yield
         } else if is_over {
             Step::DeclareDead

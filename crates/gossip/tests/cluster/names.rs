@@ -576,3 +576,40 @@ fn a_node_that_is_new_no_more_waits_for_the_answer_to_its_question() {
     assert_eq!(gossip.stats().namesakes_missed, 1);
     assert_eq!(gossip.refused_by(), None);
 }
+
+/// The holder is declared dead by mistake, comes back, and dies before the new node hears of that.
+#[test]
+fn a_new_node_does_not_yield_to_a_holder_that_came_back_and_died() {
+    for seed in 0..20 {
+        let mut net = Net::joined(seed, Weather::lossy(0), CLUSTER);
+        net.run_for(4 * SECOND);
+        net.partition(|index| u8::from(index == OLD));
+        begin(&mut net, NEW, 2_000, OLD, 0);
+        net.run_until(2 * PERIOD, |net| was_replaced(net, 0, OLD));
+        net.freeze(NEW);
+        net.partition(|index| u8::from(index == NEW));
+        let is_back = |net: &Net| net.state(0, OLD) == Some(NodeState::Online);
+        net.run_until(60 * PERIOD, is_back);
+        net.stop(OLD);
+        net.partition(|_| 0);
+        net.thaw(NEW);
+        net.run_for(20 * PERIOD);
+        let conflicts = conflicts(&net, NEW);
+        assert!(!conflicts.contains(&(addr(OLD), true)), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_new_node_yields_to_a_holder_that_came_back_and_whose_answers_get_lost() {
+    for seed in 0..20 {
+        let mut net = Net::joined(seed, Weather::lossy(0), CLUSTER);
+        net.run_for(4 * SECOND);
+        net.cuts.insert((addr(OLD), addr(NEW)));
+        begin(&mut net, NEW, 2_000, OLD, 0);
+        net.run_for(10 * PERIOD);
+        let new = &net.hosts[NEW].gossip;
+        assert_eq!(new.refused_by().map(|it| it.addr), Some(addr(OLD)));
+        assert_eq!(new.stats().namesakes_missed, 1, "seed {seed}");
+        assert!((0..CLUSTER).all(|by| !was_replaced(&net, by, OLD)));
+    }
+}

@@ -79,9 +79,7 @@ async fn measure(options: &ScaleOptions) -> Result<Report> {
     let declared_failed = failed.load(Ordering::Relaxed);
 
     let left = leave(&meshes).await?;
-    for mesh in &meshes {
-        mesh.shutdown().await;
-    }
+    // The others end with the runtime. If they left one after the other, that would take longer than all measurements.
     let nodes = f64::from(u32::try_from(meshes.len())?);
     Ok(Report {
         machine: Machine::this(),

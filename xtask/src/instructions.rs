@@ -57,7 +57,7 @@ pub struct Count {
 
 /// How a count compares with the one on record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Trend {
     /// Neither figure has changed by more than the tolerance.
     Same,
     /// A figure is lower, and none is higher.
@@ -99,9 +99,9 @@ impl Count {
     }
 
     /// Compares this count with the one on record.
-    pub fn compare(&self, recorded: &Self) -> Verdict {
+    pub fn compare(&self, recorded: &Self) -> Trend {
         if (&self.compiler, &self.architecture) != (&recorded.compiler, &recorded.architecture) {
-            return Verdict::Incomparable;
+            return Trend::Incomparable;
         }
         let figures = [
             (self.in_flight_1, recorded.in_flight_1),
@@ -110,11 +110,11 @@ impl Count {
         let is_above = |(new, old): &(u64, u64)| new * 100 > old * (100 + TOLERANCE);
         let is_below = |(new, old): &(u64, u64)| new * 100 < old * (100 - TOLERANCE);
         if figures.iter().any(is_above) {
-            Verdict::Higher
+            Trend::Higher
         } else if figures.iter().any(is_below) {
-            Verdict::Lower
+            Trend::Lower
         } else {
-            Verdict::Same
+            Trend::Same
         }
     }
 }
@@ -141,10 +141,10 @@ pub fn check(shell: &mut Shell) -> Result<(), String> {
     let recorded = Count::parse(&recorded)?;
     let figures = format!("a request takes {count}; on record: {recorded}");
     match count.compare(&recorded) {
-        Verdict::Same => shell.say(&figures),
-        Verdict::Lower => shell.note(format!("{figures}; `{ACCEPT}` records the lower count")),
-        Verdict::Higher => return Err(format!("{figures}; `{ACCEPT}` accepts the higher count")),
-        Verdict::Incomparable => shell.note(format!(
+        Trend::Same => shell.say(&figures),
+        Trend::Lower => shell.note(format!("{figures}; `{ACCEPT}` records the lower count")),
+        Trend::Higher => return Err(format!("{figures}; `{ACCEPT}` accepts the higher count")),
+        Trend::Incomparable => shell.note(format!(
             "{figures}, by {} on {}: not compared",
             recorded.compiler, recorded.architecture
         )),

@@ -103,12 +103,12 @@ const TROUBLES: [Trouble; 8] = [
 
 /// What the handlers do.
 #[derive(Clone, Default)]
-struct Work {
+struct Behavior {
     fails: Arc<AtomicBool>,
     is_slow: Arc<AtomicBool>,
 }
 
-impl Work {
+impl Behavior {
     async fn run(self, turn: u64) -> Result<(), &'static str> {
         if self.is_slow.load(Ordering::Relaxed) {
             sleep(Duration::from_secs(4)).await;
@@ -124,7 +124,7 @@ struct Scene {
     cluster: Cluster,
     /// Those that are scraped.
     nodes: Vec<NodeId>,
-    work: Work,
+    work: Behavior,
     /// What each series showed at each scrape; `_` where it was not there.
     series: BTreeMap<String, Vec<String>>,
 }
@@ -134,7 +134,7 @@ impl Scene {
         let mut scene = Self {
             cluster: Cluster::new(seed),
             nodes: Vec::new(),
-            work: Work::default(),
+            work: Behavior::default(),
             series: BTreeMap::new(),
         };
         (0..3).for_each(|_| scene.start(|builder| builder));

@@ -58,6 +58,7 @@ pub(crate) async fn run(args: &NodeArgs) -> Result<(), Failure> {
     }
     let server = listener.map(|listener| listener.serve(admin));
     let end = mesh.run_until_signal();
+    // A signal may have come between the start and `run_until_signal`.
     if signals.next().now_or_never().is_some() {
         mesh.shutdown().await;
     }

@@ -241,7 +241,7 @@ impl Endpoint {
         {
             self.housekeeping.heard(peer);
             self.deliver(now, path.from, (peer, packet), &body);
-            self.listen(now, path.from, order, before);
+            self.count_gaps(now, path.from, order, before);
         }
         self.tick_address(now);
         self.follow_up(now);

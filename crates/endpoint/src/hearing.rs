@@ -121,8 +121,8 @@ impl Endpoint {
         self.hearing.is_bad(now)
     }
 
-    /// A datagram arrived. Only members are counted.
-    pub(crate) fn listen(
+    /// Counts the gap in the packet numbers before a datagram that has arrived, if its sender is a member.
+    pub(crate) fn count_gaps(
         &mut self,
         now: Instant,
         from: SocketAddr,

@@ -8,9 +8,9 @@
 //! 1. [`Endpoint::new`] makes a node that is alone. [`Endpoint::join`] greets an address.
 //! 2. To send to an address, a node needs a session. While the handshake runs, gossip waits in a bounded queue and messages wait
 //!    in the messaging core.
-//! 3. The session is proven, and both are sent. If the other side turns out to be a new process, everything in flight to the
-//!    old process ends. If a member fails or leaves, all calls to it end.
-//! 4. [Shared](shared) data and the values of the nodes travel in messages of the nodes' own.
+//! 3. Once the handshake has ended, the waiting gossip and messages are sent. If the other side turns out to be a new process,
+//!    everything in flight to the old process ends. If a member fails or leaves, all calls to it end.
+//! 4. [Shared](shared) data and the values of the nodes travel in messages with a reserved command.
 //! 5. A node of another cluster, or with an incompatible version of the application, gets no session. A third node may work with
 //!    both and tell each of the other. Neither makes the other a member. [`Event::Stranger`] tells both sides who it was and
 //!    why.

@@ -65,7 +65,7 @@ pub enum Event {
         /// The other process.
         other: Identity,
         /// Whether this node has given up the address. If so, other nodes hear nothing of it until the other process is
-        /// gone, and the owner of this [`Gossip`](crate::Gossip) should neither send nor receive for it. If `false`,
+        /// gone, and the caller of this [`Gossip`](crate::Gossip) should neither send nor receive for it. If `false`,
         /// the other process has given up the address.
         is_refused: bool,
     },

@@ -12,12 +12,12 @@
 //!
 //! 1. *Joining.* [`Gossip::announce`] sends a SWIM announcement, the node's own record and a short digest of what it knows
 //!    to one address. The answer has everything that the digest lacks. One contact is enough, however large the cluster.
-//!    The owner repeats the call while [`Gossip::is_alone`]. If many nodes join at once, an answer misses those that come
+//!    The caller repeats this while [`Gossip::is_alone`]. If many nodes join at once, an answer misses those that come
 //!    later. So a node that hears of a new one compares what it knows with random peers: soon at first, then more and more
 //!    rarely, until nothing new comes.
 //! 2. *Living.* Each node probes one peer in each probe period. A peer that answers neither directly nor through others
 //!    becomes [`Suspect`](NodeState::Suspect) and is told. If it does not refute the suspicion in time, it has
-//!    [`Failed`](NodeState::Failed). SWIM does not repeat a lost ping. The owner can: it knows which of its own datagrams
+//!    [`Failed`](NodeState::Failed). SWIM does not repeat a lost ping. The caller can: it knows which of its own datagrams
 //!    were answered, and may answer for the peer ([`Gossip::probe`]). Changed records spread as news. If news gets lost,
 //!    comparing digests with a random peer finds the difference. Nodes call failed nodes from time to time, so a partition
 //!    heals by itself.
@@ -63,7 +63,7 @@
 //!   accuser. It counts the verdict as an accusation.
 //! - *Buddy* (section III-C). A suspect learns of the suspicion from the next payload that any informed node sends it
 //!   ([`Gossip::warning`]), and from its accusers at once. Its answer refutes the suspicion.
-//! - *Other evidence.* Before a verdict this crate asks its owner whether the suspect answered anything else
+//! - *Other evidence.* Before a verdict this crate asks its caller whether the suspect answered anything else
 //!   ([`Gossip::suspects_due`], [`Gossip::vouch`]). If so, the suspect gets its time once more. Only an answer to
 //!   something that was sent since then counts. A datagram that merely arrives does not: it may be old, and a node that
 //!   receives nothing cannot work even if it still sends.
@@ -94,9 +94,10 @@
 //!   [`Refused`](NodeState::Refused) to itself. Both users are told ([`Event::NameConflict`]). The newer node stays a member
 //!   of SWIM: it is probed, it accuses, and it counts in the size of the cluster. So it learns when the older node left or
 //!   failed. Then it takes the name ([`Event::NameFree`]), before nodes that came later.
-//! - *Wrong clocks.* Generations come from clocks, and clocks can be wrong. So in its first ten probe periods in company a
-//!   node yields to every holder that answers, whatever the generations. A node that has its name keeps it for four probe
-//!   periods against a seemingly older one, and others show it for eight. That is time enough for the new node to yield.
+//! - *Wrong clocks.* Generations come from clocks, and clocks can be wrong. So for ten probe periods after its first
+//!   contact, a node yields to every holder that answers, whatever the generations. A node that has its name keeps it for
+//!   four probe periods against a seemingly older one, and others show it for eight. That is time enough for the new node
+//!   to yield.
 //! - *Partitions.* If the older node cannot be reached, the newer one has the name on its side. When the network is back, both
 //!   are alive and established: the one with the smaller generation keeps the name.
 //! - *Wrong accusations.* A live node may be declared dead because its answers got lost. It comes back under its next life.

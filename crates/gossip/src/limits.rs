@@ -122,7 +122,7 @@ pub(crate) const LEAVE_TOLD_PER_ROUND_MAX: usize = 512;
 /// has brought their records by then.
 pub(crate) const ASKED_PER_ROUND_MAX: usize = 64;
 
-/// Payloads that wait for `poll_transmit`, in each of the two queues: SWIM and all others. An owner that drains after
+/// Payloads that wait for `poll_transmit`, in each of the two queues: SWIM and all others. A caller that drains after
 /// every call never fills them: one call causes at most about one payload for each member of the largest cluster.
 pub(crate) const TRANSMITS_MAX: usize = MEMBERS_MAX;
 

@@ -212,6 +212,7 @@ impl ShutdownReport {
     }
 }
 
+/// Takes the steps that the module documentation lists.
 async fn leave(mesh: &Mesh) -> ShutdownReport {
     let inner = &mesh.inner;
     if inner.is_closed() {
@@ -220,7 +221,9 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     }
     let notice = Instant::now() + notice(mesh);
     let until = after(inner.settings.shutdown_timeout);
+    // 1. Go Offline.
     mesh.declare(|flags| flags.is_offline = true);
+    // 2. Let the work end.
     let end_work = async {
         let _ = timeout_at(until, inner.admission.all_returned()).await;
         if !inner.core().endpoint.members().is_alone() {
@@ -239,6 +242,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     }
     let permits_outstanding = inner.admission.permits();
     let handlers_cut_off = handlers_at_work(inner);
+    // 3. Finish the handover.
     let handover = || {
         let now = Instant::now();
         hand_on(
@@ -249,7 +253,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     let mut shared_left_behind = handover().await;
     // Messages still arrive during each handover.
     wait_for_handlers(inner, until).await;
-    // A handover covers only the data from before it began. So a last one follows, after the last write. It ends at
+    // 4. A handover covers only the data from before it began. So a last one follows, after the last write. It ends at
     // once if nothing was written.
     inner.shutdown.is_read_only.store(true, Ordering::Relaxed);
     if shared_left_behind == 0 {
@@ -257,6 +261,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
     }
     wait_for_handlers(inner, until).await;
     let flushed = flush(inner).await;
+    // 5. Say goodbye.
     inner.end_calls();
     let (confirmed, peers) = say_goodbye(inner).await;
     let handlers_cut_off = handlers_cut_off.max(handlers_at_work(inner));
@@ -267,6 +272,7 @@ async fn leave(mesh: &Mesh) -> ShutdownReport {
             "the node leaves with running handlers, or with shared data that no other node has confirmed"
         );
     }
+    // 6. Close.
     inner.close();
     inner.released.wait().await;
     ShutdownReport {

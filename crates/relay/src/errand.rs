@@ -37,7 +37,7 @@ pub struct Errand {
     /// Counts the hops of all errands of this node.
     pub(crate) hops: Arc<AtomicU64>,
     /// The bytes that this errand counts for until it is dropped.
-    pub(crate) held: Arc<usize>,
+    pub(crate) reserved: Arc<usize>,
 }
 
 impl Errand {

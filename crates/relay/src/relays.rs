@@ -94,7 +94,7 @@ impl Relays {
         if len > max {
             return Err(SendError::TooLarge { len, max }.into());
         }
-        let (serial, held) = match timeout {
+        let (serial, reserved) = match timeout {
             Some(_) => self.enter(ERRAND_BYTES + len),
             None => (NEVER_REMEMBERED, Arc::default()),
         };
@@ -113,7 +113,7 @@ impl Relays {
             ..*to
         };
         let to = to.iter().map(process).collect();
-        Ok(self.errand(endpoint, (hop, payload), to, here, held))
+        Ok(self.errand(endpoint, (hop, payload), to, here, reserved))
     }
 
     /// Handles a hop. The returned errand serves the other targets that the hop names. `None` if the bytes are not a
@@ -132,7 +132,7 @@ impl Relays {
         let copies = errand.limit().min(errand.targets.len());
         let bytes = ERRAND_BYTES + errand.payload.len() * (1 + copies);
         if copies > 0 && self.stats().bytes + bytes <= ERRANDS_BYTES_MAX {
-            errand.held = self.enter(bytes).1;
+            errand.reserved = self.enter(bytes).1;
         } else {
             errand.targets.clear();
         }
@@ -154,9 +154,9 @@ impl Relays {
     fn enter(&mut self, bytes: usize) -> (u64, Arc<usize>) {
         self.errands.retain(|_, bytes| is_under_way(bytes));
         self.last += 1;
-        let held = Arc::new(bytes);
-        self.errands.insert(self.last, held.clone());
-        (self.last, held)
+        let reserved = Arc::new(bytes);
+        self.errands.insert(self.last, reserved.clone());
+        (self.last, reserved)
     }
 
     /// Creates an errand. `here` is the place of this node among the targets, if it is one of them.
@@ -166,7 +166,7 @@ impl Relays {
         (hop, payload): (Hop, Bytes),
         to: Vec<Target>,
         here: Option<usize>,
-        held: Arc<usize>,
+        reserved: Arc<usize>,
     ) -> Errand {
         let mut outcomes = vec![Outcome::Unreached; to.len()];
         if let Some(here) = here {
@@ -179,7 +179,7 @@ impl Relays {
             payload,
             outcomes,
             hops: self.hops.clone(),
-            held,
+            reserved,
         }
     }
 

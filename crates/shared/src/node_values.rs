@@ -25,7 +25,7 @@ use crate::{
 /// The values of all processes, this one included.
 #[derive(Debug, Default)]
 pub(crate) struct NodeValues {
-    held: BTreeMap<Process, ProcessValues>,
+    by_process: BTreeMap<Process, ProcessValues>,
     changes: u64,
 }
 
@@ -40,11 +40,11 @@ struct ProcessValues {
 
 impl NodeValues {
     pub(crate) fn len(&self) -> usize {
-        self.held.len()
+        self.by_process.len()
     }
 
     fn strangers(&self) -> usize {
-        let held = self.held.values();
+        let held = self.by_process.values();
         held.filter(|held| !held.was_member).count()
     }
 }
@@ -53,7 +53,7 @@ impl SharedData {
     /// Returns the values of a process, as far as this node knows. It may be this process, a member, or a process that
     /// is about to become one.
     pub fn values_of(&self, process: Process) -> Option<&ValueSet> {
-        let held = self.values.held.get(&process.canonical());
+        let held = self.values.by_process.get(&process.canonical());
         held.map(|held| &held.set)
     }
 
@@ -64,7 +64,7 @@ impl SharedData {
 
     /// Returns the processes whose values are held and that are or were members, this one included.
     pub fn processes_with_values(&self) -> impl Iterator<Item = Process> {
-        let held = self.values.held.iter();
+        let held = self.values.by_process.iter();
         held.filter_map(|(process, held)| held.was_member.then_some(*process))
     }
 
@@ -86,7 +86,7 @@ impl SharedData {
 
     fn change_own<T>(&mut self, now: Instant, change: impl FnOnce(&mut ValueSet) -> T) -> T {
         self.advance(now);
-        let own = self.values.held.entry(self.me).or_default();
+        let own = self.values.by_process.entry(self.me).or_default();
         own.was_member = true;
         let before = own.set.version();
         let changed = change(&mut own.set);
@@ -100,13 +100,13 @@ impl SharedData {
 
     /// Forgets the values of processes that the membership does not know. Call it once in a while.
     pub fn retain_values(&mut self, is_known: impl Fn(Process) -> bool) {
-        let held = self.values.held.keys().copied();
+        let held = self.values.by_process.keys().copied();
         let unknown: Vec<Process> = held.filter(|it| *it != self.me && !is_known(*it)).collect();
         unknown.into_iter().for_each(|it| self.drop_values(it));
     }
 
     fn drop_values(&mut self, process: Process) {
-        if self.values.held.remove(&process).is_some() {
+        if self.values.by_process.remove(&process).is_some() {
             self.values.changes += 1;
             self.digest.set(ItemKey::Values(process), None);
         }
@@ -116,7 +116,7 @@ impl SharedData {
     fn values_changed(&mut self, process: Process, before: u64) {
         let key = ItemKey::Values(process);
         if !self.news.has(&key)
-            && let Some(held) = self.values.held.get_mut(&process)
+            && let Some(held) = self.values.by_process.get_mut(&process)
         {
             held.told = before;
         }
@@ -126,7 +126,7 @@ impl SharedData {
 
     /// Sends all values of a process as news, if it has any.
     pub(crate) fn tell_values(&mut self, process: Process) {
-        if let Some(held) = self.values.held.get_mut(&process) {
+        if let Some(held) = self.values.by_process.get_mut(&process) {
             held.told = 0;
             self.news.add(ItemKey::Values(process));
         }
@@ -137,7 +137,7 @@ impl SharedData {
         let ItemKey::Values(process) = key else {
             return 0;
         };
-        let held = self.values.held.get(process);
+        let held = self.values.by_process.get(process);
         held.map_or(0, |held| held.told)
     }
 
@@ -168,12 +168,12 @@ impl SharedData {
             return false;
         }
         let is_here = self.is_here(process);
-        let is_new = !self.values.held.contains_key(&process);
+        let is_new = !self.values.by_process.contains_key(&process);
         if is_new && !is_here && self.values.strangers() >= STRANGERS_MAX {
             self.stats.values_excessive += 1;
             return false;
         }
-        let held = self.values.held.entry(process).or_default();
+        let held = self.values.by_process.entry(process).or_default();
         held.was_member |= is_here;
         let was_member = held.was_member;
         let before = held.set.version();
@@ -195,7 +195,7 @@ impl SharedData {
     /// Handles a version of this process' own values that it never had. Its real values then get a later version. It
     /// does not do so above [`VALUES_VERSION_MAX`], because a false report could use up all versions.
     fn outbid(&mut self, version: u64) -> bool {
-        let own = self.values.held.entry(self.me).or_default();
+        let own = self.values.by_process.entry(self.me).or_default();
         let is_false = version > own.set.version() && version <= VALUES_VERSION_MAX;
         if is_false {
             own.was_member = true;
@@ -213,10 +213,10 @@ impl SharedData {
             generation: Generation(0),
             ..process
         };
-        let earlier = self.values.held.range(first..process);
+        let earlier = self.values.by_process.range(first..process);
         let earlier: Vec<Process> = earlier.map(|(process, _)| *process).collect();
         earlier.into_iter().for_each(|it| self.drop_values(it));
-        let held = self.values.held.entry(process).or_default();
+        let held = self.values.by_process.entry(process).or_default();
         let was_stranger = !core::mem::replace(&mut held.was_member, true);
         self.values.changes += 1;
         self.note(ItemKey::Values(process));
@@ -228,9 +228,9 @@ impl SharedData {
 
     /// Moves the values of this process to its new generation.
     pub(crate) fn renew_values(&mut self, before: Process) {
-        if let Some(held) = self.values.held.remove(&before) {
+        if let Some(held) = self.values.by_process.remove(&before) {
             self.digest.set(ItemKey::Values(before), None);
-            self.values.held.insert(self.me, held);
+            self.values.by_process.insert(self.me, held);
             self.values_changed(self.me, 0);
             self.tell_values(self.me);
         }

@@ -50,9 +50,9 @@ struct Ended {
 /// A writer that is not a peer.
 #[derive(Clone, Copy, Debug)]
 struct Unknown {
-    /// When this node noticed that, or the later time at which another node has seen the writer.
+    /// When this node began to wait for a sign of the writer. Moves on when a peer reports a later sighting.
     since: Instant,
-    /// Whether it is the latter.
+    /// Whether `since` comes from such a report. Only then is it passed on to other peers.
     was_seen: bool,
 }
 

@@ -1,7 +1,7 @@
 use std::fs;
 
 use crate::fixture::repository;
-use xtask::instructions::{Count, RECORD, Verdict, total};
+use xtask::instructions::{Count, RECORD, Trend, total};
 
 fn count(in_flight_1: u64, in_flight_64: u64) -> Count {
     Count {
@@ -26,11 +26,11 @@ fn the_total_of_a_profile_is_read() {
 fn a_change_of_more_than_3_percent_is_told() {
     let recorded = count(10_000, 1_000);
     for (new, verdict) in [
-        (count(10_300, 970), Verdict::Same),
-        (count(10_301, 1_000), Verdict::Higher),
-        (count(10_000, 1_031), Verdict::Higher),
-        (count(10_000, 969), Verdict::Lower),
-        (count(10_301, 969), Verdict::Higher),
+        (count(10_300, 970), Trend::Same),
+        (count(10_301, 1_000), Trend::Higher),
+        (count(10_000, 1_031), Trend::Higher),
+        (count(10_000, 969), Trend::Lower),
+        (count(10_301, 969), Trend::Higher),
     ] {
         assert_eq!(new.compare(&recorded), verdict, "{new}");
     }
@@ -47,7 +47,7 @@ fn counts_of_other_compilers_and_architectures_are_not_compared() {
         ..count(2, 2)
     };
     for new in [compiler, architecture] {
-        assert_eq!(new.compare(&count(1, 1)), Verdict::Incomparable, "{new}");
+        assert_eq!(new.compare(&count(1, 1)), Trend::Incomparable, "{new}");
     }
 }
 

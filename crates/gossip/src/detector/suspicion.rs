@@ -22,7 +22,7 @@ const LN_MILLI: [u32; CONFIRMATIONS_MAX + 1] = [0, 693, 1_099, 1_386];
 /// suspect, whether it is dead or not.
 const PUT_OFFS_MAX: u8 = 5;
 
-/// A node that is about to be accused or declared dead, unless the owner has had an answer from it.
+/// A node that is about to be accused or declared dead, unless the caller has had an answer from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Suspect {
     /// The process.

@@ -48,18 +48,18 @@ impl Directory {
         shun.is_some_and(|shun| life.generation <= shun.generation)
     }
 
-    /// Whether to accept packets from a process. To send one, it needed a session, so it works with this node, whatever
-    /// others say. Only its own record can say otherwise.
-    pub(crate) fn may_speak(&mut self, life: Life) -> bool {
+    /// Stops shunning a process that has sent a packet. It needed a session for that, so it works with this node,
+    /// whatever others say. Returns `false`, and changes nothing, if its own record says otherwise.
+    pub(crate) fn accept_sender(&mut self, life: Life) -> bool {
         let shun = self
             .shunned
             .get(&life.addr)
             .filter(|_| self.is_shunned(life));
-        let may_speak = shun.is_none_or(|shun| !shun.is_own_word);
-        if may_speak {
+        let is_accepted = shun.is_none_or(|shun| !shun.is_own_word);
+        if is_accepted {
             self.pardon(life);
         }
-        may_speak
+        is_accepted
     }
 
     /// Checks whether the owner of a record and this node work together. If not, this node ignores the owner from now
@@ -74,7 +74,7 @@ impl Directory {
             // The owner's newest record overrides what it said before.
             self.pardon(life);
         }
-        let may_count = !self.is_shunned(life) || is_own && self.may_speak(life);
+        let may_count = !self.is_shunned(life) || is_own && self.accept_sender(life);
         if may_count && is_compatible {
             return Vetted::Fits;
         }

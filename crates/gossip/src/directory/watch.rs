@@ -81,7 +81,7 @@ impl Directory {
     }
 
     /// This node has received something from the node at `addr`. Returns whether that is a live member.
-    pub(crate) fn heard(&mut self, addr: SocketAddr) -> bool {
+    pub(crate) fn note_payload(&mut self, addr: SocketAddr) -> bool {
         let Some(entry) = self.entries.get_mut(&addr) else {
             return false;
         };
@@ -90,7 +90,7 @@ impl Directory {
     }
 
     /// This node has received something from this process itself, perhaps with its name.
-    pub(crate) fn has_spoken(&mut self, life: Life, name: Option<&str>) {
+    pub(crate) fn note_own_word(&mut self, life: Life, name: Option<&str>) {
         let entry = self.entries.get_mut(&life.addr);
         if let Some(entry) = entry.filter(|entry| entry.life.generation == life.generation) {
             entry.has_spoken = true;

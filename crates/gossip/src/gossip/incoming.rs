@@ -34,8 +34,8 @@ impl Gossip {
         let result = self.receive(now, from, payload);
         if result.is_err() {
             self.stats.payloads_refused += 1;
-        } else if self.directory.heard(from) {
-            self.own.meet();
+        } else if self.directory.note_payload(from) {
+            self.own.note_company();
             self.detector.note_company(now, from);
         }
         self.follow_up(now);
@@ -101,7 +101,7 @@ impl Gossip {
             self.tell_it_is_over(from);
             return Ok(());
         }
-        if !self.directory.may_speak(src) || !self.is_of_use(now, &packet.header) {
+        if !self.directory.accept_sender(src) || !self.handle_header(now, &packet.header) {
             return Ok(());
         }
         // foca ignores the updates of a sender that it believes to be dead. So the directory must ignore them too.
@@ -134,7 +134,7 @@ impl Gossip {
             self.detector.handle_packet(now, &packet.header, &kept);
         }
         self.handle_notes(now);
-        self.directory.has_spoken(src, None);
+        self.directory.note_own_word(src, None);
         for addr in doubtful {
             self.hear_verdict(now, from, addr);
         }
@@ -165,8 +165,8 @@ impl Gossip {
         Ok(())
     }
 
-    /// Whether foca should see a packet.
-    fn is_of_use(&mut self, now: Instant, header: &Header<Life>) -> bool {
+    /// Reacts to the header of a packet where foca would not. Returns whether foca should see the packet.
+    fn handle_header(&mut self, now: Instant, header: &Header<Life>) -> bool {
         match header.message {
             Message::Announce => return true,
             Message::TurnUndead => {

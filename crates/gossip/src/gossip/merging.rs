@@ -85,7 +85,7 @@ impl Gossip {
         let own_name = is_own.then(|| record.metadata.name().to_owned());
         self.take_record(now, from, record, news);
         if is_own {
-            self.directory.has_spoken(life, own_name.as_deref());
+            self.directory.note_own_word(life, own_name.as_deref());
         }
     }
 

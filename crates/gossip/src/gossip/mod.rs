@@ -1,9 +1,9 @@
 //! The membership core: its public API, and how its parts work together.
 //!
 //! The parts are this node's own record ([`OwnNode`]), the [`Directory`], the failure [`Detector`] and [`Spreading`].
-//! Their fields are private, and no part uses this module. The directory is lent to the others: all read it, and the
-//! detector notes there which nodes are suspects. If one part finds something out that others must react to, this
-//! module passes it on.
+//! Their fields are private, and no part uses this module. The directory is lent to the others: all read it, the
+//! detector notes there which nodes are suspects, and the own node fetches changes of names from it. If one part finds
+//! something out that others must react to, this module passes it on.
 
 mod follow_up;
 mod forgetting;
@@ -39,7 +39,7 @@ pub struct Probe {
     pub whom: Identity,
     /// When the probe began.
     pub since: Instant,
-    /// The interval at which the owner may repeat the question. It fits a few times before other nodes are asked to
+    /// The interval at which the caller may repeat the question. It fits a few times before other nodes are asked to
     /// probe, and as often again before the round ends.
     pub repeat_after: Duration,
 }
@@ -119,7 +119,7 @@ impl Gossip {
         self.directory.version()
     }
 
-    /// Whether this node knows no live peer. Then nothing happens until the owner calls [`announce`](Self::announce).
+    /// Whether this node knows no live peer. Then nothing happens until [`announce`](Self::announce) is called.
     pub fn is_alone(&self) -> bool {
         self.directory.live().is_empty()
     }
@@ -169,7 +169,7 @@ impl Gossip {
         self.follow_up(now);
     }
 
-    /// Whether the owner may open a session to send a payload to `addr`. If not, it has to drop the payload.
+    /// Whether the caller may open a session to send a payload to `addr`. If not, it has to drop the payload.
     pub fn may_greet(&mut self, now: Instant, addr: SocketAddr) -> bool {
         self.spreading.may_greet(now, &self.directory, addr)
     }
@@ -201,13 +201,13 @@ impl Gossip {
         self.detector.health().score()
     }
 
-    /// Sets whether this node receives most of what is sent to it, which the owner measures. While it does not, this
+    /// Sets whether this node receives most of what is sent to it, which the caller measures. While it does not, this
     /// node refutes no suspicion, and does not come back if it is declared dead.
     pub const fn set_hearing(&mut self, hears_well: bool) {
         self.own.set_hearing(hears_well);
     }
 
-    /// The probe that is waiting for its answer. Meanwhile the owner may repeat the question in its own way.
+    /// The probe that is waiting for its answer. Meanwhile the caller may repeat the question in its own way.
     pub fn probe(&self) -> Option<Probe> {
         let probe = self.detector.probe()?;
         Some(Probe {
@@ -235,7 +235,7 @@ impl Gossip {
         self.detector.why(now, canonical_addr(addr))
     }
 
-    /// The suspects whose time is up, and the nodes that this node is about to accuse. If the owner had an answer from
+    /// The suspects whose time is up, and the nodes that this node is about to accuse. If the caller had an answer from
     /// one of them since then, it must call [`vouch`](Self::vouch) before the next
     /// [`handle_timeout`](Self::handle_timeout).
     pub fn suspects_due(&self, now: Instant) -> impl Iterator<Item = Suspect> {
@@ -258,8 +258,8 @@ impl Gossip {
 
     /// A payload that tells the node at `to` that it is suspected. It has to come first in the next datagram to that
     /// node. `None` if the node is not suspected, or was told within the last probe timeout.
-    /// [`poll_transmit`](Self::poll_transmit) returns such payloads by itself before others. The owner has to call this
-    /// for datagrams without gossip. (Lifeguard, section III-C, the buddy system.)
+    /// [`poll_transmit`](Self::poll_transmit) returns such payloads by itself before others. Call this for datagrams
+    /// without gossip. (Lifeguard, section III-C, the buddy system.)
     pub fn warning(&mut self, now: Instant, to: SocketAddr) -> Option<Vec<u8>> {
         self.detector.warning(now.max(self.now), canonical_addr(to))
     }
@@ -293,7 +293,7 @@ impl Gossip {
         self.own.refused_by()
     }
 
-    /// Whether this node repeatedly hears of later generations than its own at its address. The owner then has to ask
+    /// Whether this node repeatedly hears of later generations than its own at its address. The caller then has to ask
     /// other members which process they reach there, and to call [`keep_address`](Self::keep_address) or
     /// [`yield_address`](Self::yield_address).
     pub fn is_address_contested(&self) -> bool {

@@ -49,7 +49,7 @@ pub enum TimeoutReason {
 impl Gossip {
     /// When [`handle_timeout`](Self::handle_timeout) has to be called next, and why.
     ///
-    /// The result is cached until something changes, because the owner calls this for each datagram, also for those
+    /// The result is cached until something changes, because it is needed for each datagram, also for those
     /// without gossip.
     pub fn poll_timeout(&self) -> Option<Deadline<TimeoutReason>> {
         if let Some(known) = self.next.get() {

@@ -131,7 +131,7 @@ impl OwnNode {
 
     /// This node has received something from a member. Before that, later generations at its address can only be those
     /// of earlier processes.
-    pub(crate) const fn meet(&mut self) {
+    pub(crate) const fn note_company(&mut self) {
         self.has_company = true;
     }
 

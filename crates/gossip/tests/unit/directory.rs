@@ -93,7 +93,7 @@ fn of_two_namesakes_the_older_one_is_shown_in_the_end() {
         assert!(directory.admit(NOW, record.life));
         directory.up(NOW, record.life, NOW);
         assert!(directory.set_record(NOW, record.clone()));
-        directory.has_spoken(record.life, None);
+        directory.note_own_word(record.life, None);
     }
     let shown = |directory: &Directory| -> Vec<Identity> {
         directory.nodes().map(|node| node.identity).collect()

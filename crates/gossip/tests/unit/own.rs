@@ -70,7 +70,7 @@ fn a_node_renews_its_record_only_if_peers_would_not_accept_it() {
 #[test]
 fn an_address_is_defended_twice_and_then_contested() {
     let mut own = own();
-    own.meet();
+    own.note_company();
     for defence in 0..3 {
         assert!(!own.is_address_contested(), "defence {defence}");
         let seen = own.record.life.generation.next();

@@ -124,14 +124,16 @@ impl SendMany {
         // `buffer_unordered` would wake its own task after each pass, and with it a second worker thread. To poll
         // all sends costs less than that: some nanoseconds each, where a datagram takes microseconds.
         poll_fn(|cx| {
-            let mut goes_on = |(place, send): &mut (usize, UnderWay<()>)| {
+            let mut poll_is_pending = |(place, send): &mut (usize, UnderWay<()>)| {
                 let ended = send.poll_unpin(cx);
                 ended.map(|result| results[*place] = result).is_pending()
             };
-            under_way.retain_mut(&mut goes_on);
+            under_way.retain_mut(&mut poll_is_pending);
             let room = self.limit - under_way.len();
             if room.min(waiting.len()) > 0 {
-                let next = (&mut waiting).filter_map(|mut it| goes_on(&mut it).then_some(it));
+                // The first poll begins a send. One that ends at once takes no room.
+                let next =
+                    (&mut waiting).filter_map(|mut it| poll_is_pending(&mut it).then_some(it));
                 mesh.inner.together(|| under_way.extend(next.take(room)));
             }
             match under_way.is_empty() {

@@ -68,6 +68,7 @@ pub(crate) async fn serve(context: Context, hop: Bytes) -> Result<Bytes, &'stati
     let errand = inner.change(|core, _| core.relays.receive(&mut core.endpoint, &hop));
     let errand = errand.ok_or("not understood")?;
     let Some(deadline) = context.deadline else {
+        // The hop came as an unreliable message.
         inner.change(|core, now| errand.spread(&mut core.endpoint, now));
         return Ok(Bytes::new());
     };

@@ -45,8 +45,8 @@ impl Inner {
         Some(token)
     }
 
-    /// Lets `begin` begin several calls, which are then sent as a single call would be: by this task, if it is the
-    /// first caller since a call ended.
+    /// Runs `begin`, which starts several calls, and sends them in one batch. This task sends them if it is the first
+    /// caller since a call ended. Otherwise the driver does.
     pub(crate) fn together(&self, begin: impl FnOnce()) {
         let is_alone = self.calls().begun == 0;
         let combiner = is_alone.then(|| self.submissions().core_changed(Combiner::Caller));

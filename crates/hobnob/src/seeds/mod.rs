@@ -14,11 +14,11 @@
 //!
 //! A name is resolved again at each try. There is one lookup at a time for each seed. If it hangs, neither the other
 //! seeds nor the addresses that this seed already has are held up, and the next try waits for it. All addresses of a
-//! name are greeted, in [turns](turns) if there are many: the name of a headless service in Kubernetes has the
+//! name are greeted, in [rotation] if there are many: the name of a headless service in Kubernetes has the
 //! addresses of all its pods, dead ones included.
 
 mod resolver;
-mod turns;
+mod rotation;
 
 use std::{
     future::ready,
@@ -37,7 +37,7 @@ use tokio::{
 
 pub(crate) use resolver::Resolver;
 use resolver::{Found, is_host_and_port};
-use turns::Turns;
+use rotation::Rotation;
 
 use crate::{
     builder::StartError,
@@ -274,7 +274,7 @@ struct Seed {
     is_looked_up: bool,
     /// The addresses that a name had at the last lookup.
     addresses: Vec<SocketAddr>,
-    turns: Turns,
+    rotation: Rotation,
     /// Whether the last lookup failed, which was then logged.
     is_missing: bool,
 }
@@ -285,7 +285,7 @@ impl Seed {
             source,
             is_looked_up: false,
             addresses: Vec::new(),
-            turns: Turns::default(),
+            rotation: Rotation::default(),
             is_missing: false,
         }
     }
@@ -310,7 +310,7 @@ impl Seed {
         })
     }
 
-    /// Returns whether the seed is still greeted after this many greetings in company.
+    /// Returns whether the seed is still greeted after this many greetings while other nodes were alive.
     const fn is_wanted(&self, reunions: u32) -> bool {
         matches!(self.source, Source::Name(_)) || reunions <= REUNIONS_WITH_REMEMBERED
     }
@@ -326,7 +326,7 @@ impl Seed {
                 .into_iter()
                 .filter(|it| is_absent(members, it))
                 .collect();
-            for address in self.turns.next(absent, &inner.dice) {
+            for address in self.rotation.next(absent, &inner.dice) {
                 core.endpoint.join(now, address);
             }
         });

@@ -17,7 +17,7 @@ struct Estimate {
     smoothed: Duration,
     variance: Duration,
     /// How long acks were delayed lately.
-    held: Duration,
+    ack_delay: Duration,
 }
 
 impl Rtt {
@@ -26,18 +26,18 @@ impl Rtt {
     /// A time that is longer than the longest probe timeout is no round trip: the process stood still.
     pub(crate) fn sample(&mut self, latest: Duration, delay: Duration) {
         let latest = latest.min(PROBE_TIMEOUT_MAX);
-        let held = delay.min(latest);
+        let ack_delay = delay.min(latest);
         let Some(estimate) = &mut self.sampled else {
             self.sampled = Some(Estimate {
                 latest,
                 min: latest,
                 smoothed: latest,
                 variance: latest / 2,
-                held,
+                ack_delay,
             });
             return;
         };
-        estimate.held = held.max((estimate.held * 7 + held) / 8);
+        estimate.ack_delay = ack_delay.max((estimate.ack_delay * 7 + ack_delay) / 8);
         estimate.latest = latest;
         estimate.min = estimate.min.min(latest);
         // A delay that would put the sample below the shortest round trip is ignored.
@@ -70,13 +70,13 @@ impl Rtt {
     /// Returns how long an answer may take before the first probe is sent: section 6.2.1. The RFC adds the longest ack
     /// delay that both sides agreed on. This adds the delays seen lately instead.
     pub(crate) fn probe_timeout(&self) -> Duration {
-        let (variance, held) = self
+        let (variance, ack_delay) = self
             .sampled
             .as_ref()
             .map_or((INITIAL_RTT / 2, Duration::ZERO), |estimate| {
-                (estimate.variance, estimate.held)
+                (estimate.variance, estimate.ack_delay)
             });
-        (self.smoothed() + variance * 4 + held).max(GRANULARITY)
+        (self.smoothed() + variance * 4 + ack_delay).max(GRANULARITY)
     }
 
     /// Returns how much later than a packet the next one must be acknowledged before the packet counts as lost: section

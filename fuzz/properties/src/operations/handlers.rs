@@ -18,7 +18,7 @@ const STALE_MAX: usize = 8;
 
 /// A request whose handler is at work.
 #[derive(Debug)]
-pub(super) struct Work {
+pub(super) struct OpenRequest {
     pub(super) key: RequestKey,
     pub(super) call: CallId,
 }
@@ -36,7 +36,7 @@ impl Node {
         len: usize,
         is_failure: bool,
     ) {
-        let Work { key, call } = self.work[place];
+        let OpenRequest { key, call } = self.work[place];
         let status = match is_failure {
             true => ResponseStatus::HandlerError,
             false => ResponseStatus::Ok,

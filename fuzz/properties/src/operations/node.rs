@@ -19,7 +19,7 @@ use hobnob_sim::{
 use super::{
     Told,
     calls::Open,
-    handlers::Work,
+    handlers::OpenRequest,
     script::{COMMANDS, Code, DATAGRAM_BYTES, STREAMS, Setting, Step},
 };
 
@@ -42,7 +42,7 @@ pub(super) struct Node {
     /// Datagrams that left it.
     pub(super) sent: u64,
     pub(super) calls: Vec<Open>,
-    pub(super) work: Vec<Work>,
+    pub(super) work: Vec<OpenRequest>,
     pub(super) stale: Vec<RequestKey>,
     pub(super) unfinished: usize,
     pub(super) limits: messaging::Config,
@@ -223,7 +223,7 @@ impl Node {
                 ..
             } => {
                 let call = self.handle(told, peer, &payload, Some(deadline));
-                self.work.push(Work { key, call });
+                self.work.push(OpenRequest { key, call });
             }
             Unreliable { peer, payload, .. } => {
                 self.handle(told, peer, &payload, None);

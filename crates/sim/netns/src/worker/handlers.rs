@@ -105,12 +105,12 @@ impl Desk {
     }
 
     /// Writes down that a handler runs.
-    fn take(&self, context: &Context, payload: &Bytes) -> Work {
+    fn take(&self, context: &Context, payload: &Bytes) -> Handling {
         let time_left = context.deadline().map(|deadline| {
             let left = deadline.saturating_duration_since(Instant::now());
             u64::try_from(left.as_nanos()).unwrap_or(u64::MAX)
         });
-        let work = Work {
+        let work = Handling {
             journal: self.journal.clone(),
             call: number(payload),
             is_open: true,
@@ -161,13 +161,13 @@ impl Display for Failed {
 }
 
 /// A message at its handler. Dropping it before it is done says that the work was taken away.
-struct Work {
+struct Handling {
     journal: Arc<Journal>,
     call: u64,
     is_open: bool,
 }
 
-impl Work {
+impl Handling {
     fn handled(&self, from: SocketAddr, payload: &[u8], time_left: Option<u64>) {
         self.journal.write(&Entry::Handled {
             call: self.call,
@@ -191,7 +191,7 @@ impl Work {
     }
 }
 
-impl Drop for Work {
+impl Drop for Handling {
     fn drop(&mut self) {
         if self.is_open {
             self.journal.write(&Entry::Withdrawn { call: self.call });

@@ -11,11 +11,11 @@ pub(super) const GREETED_AT_ONCE_MAX: usize = 64;
 
 /// Goes through a list of addresses that may differ at each try.
 #[derive(Debug, Default)]
-pub(super) struct Turns {
+pub(super) struct Rotation {
     last: Option<SocketAddr>,
 }
 
-impl Turns {
+impl Rotation {
     /// Returns the next addresses. Each node begins at a random place, so that not all nodes greet the same ones.
     pub(super) fn next(
         &mut self,

@@ -5,7 +5,7 @@
 use alloc::{collections::BTreeSet, vec::Vec};
 use core::net::SocketAddr;
 
-use hobnob_wire::Reader;
+use hobnob_wire::{DecodeError, Reader};
 
 use crate::{
     codec::{Kind, Read, compose, read_flag},
@@ -65,7 +65,23 @@ impl SharedData {
             last = Some(range.last);
             self.compare(range, &mut missing);
         }
-        self.send_missing(from, number, &missing, last.unwrap_or(u64::MAX));
+        let (parts, rest) = self.send_missing(from, Some(number), &missing);
+        let through = rest.map_or(last.unwrap_or(u64::MAX), |rest| rest.saturating_sub(1));
+        self.send_done(from, number, parts, through);
+        Ok(())
+    }
+
+    /// Sends a peer the items that it names, unless it has them in the same state.
+    pub(crate) fn on_want(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
+        let mut missing = Missing::default();
+        let mut before = None;
+        while !r.is_empty() {
+            let (first, state) = (r.u64("shared name")?, r.u64("shared state")?);
+            DecodeError::check("shared name", before.replace(first) < Some(first))?;
+            let (last, items) = (first, Vec::from([(first, state)]));
+            self.compare(Range { first, last, items }, &mut missing);
+        }
+        self.send_missing(from, None, &missing);
         Ok(())
     }
 
@@ -88,17 +104,24 @@ impl SharedData {
         }
     }
 
-    /// Sends a peer the items that it lacks, in as many payloads as are allowed. Then tells it how far the answer
-    /// reaches.
-    fn send_missing(&mut self, to: SocketAddr, number: u32, missing: &Missing, last: u64) {
+    /// Sends a peer the items that it lacks, in as many payloads as are allowed: as the answer to a question, or else
+    /// as news. Returns how many payloads were sent, and the hash of the name of the first item that was left out.
+    fn send_missing(
+        &mut self,
+        to: SocketAddr,
+        question: Option<u32>,
+        missing: &Missing,
+    ) -> (u8, Option<u64>) {
         let mut items = missing.items.as_slice();
         let mut parts = 0;
         while !items.is_empty() && usize::from(parts) < ANSWER_PAYLOADS_MAX {
             let before = items;
-            let payload = compose(Kind::Items, |w| {
-                w.u32(number)?;
-                w.u8(parts)?;
-                w.u64(self.entries.floor.0)?;
+            let payload = compose(question.map_or(Kind::News, |_| Kind::Items), |w| {
+                if let Some(number) = question {
+                    w.u32(number)?;
+                    w.u8(parts)?;
+                    w.u64(self.entries.floor.0)?;
+                }
                 while let Some(((_, key, since), others)) = items.split_first() {
                     let item = self.item(key, *since);
                     if item.is_some_and(|item| item.encode(w).is_err()) {
@@ -114,11 +137,8 @@ impl SharedData {
             }
             parts += 1;
         }
-        let rest = items.first().map(|(name, ..)| *name).or(missing.rest);
-        let through = rest.map_or(last, |rest| rest.saturating_sub(1));
-        if number > 0 {
-            self.send_done(to, number, parts, through);
-        }
+        let rest = items.first().map(|(name, ..)| *name);
+        (parts, rest.or(missing.rest))
     }
 
     fn send_done(&mut self, to: SocketAddr, number: u32, parts: u8, through: u64) {

@@ -9,9 +9,11 @@
 //! done    (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64
 //! offer   (5): number u32
 //! copied  (6): number u32
-//! large   (7): (hash of name u64, time or version u64) …
+//! large   (7): (hash of name u64, time or version varint) …
 //! who     (8): process …
 //! seen    (9): (process, seconds since it was seen u8) …
+//! news   (10): item …
+//! want   (11): (hash of name u64, hash of the known state u64, or 0) …
 //!
 //! item = 6 | process | base varint | version varint | count u8 | count × value
 //!      | tag u8 (0 removed, 1 value, 2 share, 3 folded, 4 ephemeral value, 5 ended) | name: length varint, UTF-8
@@ -22,7 +24,7 @@
 //! ```
 //!
 //! Ranges do not overlap and are in ascending order, and so are the hashes in them. An answer has the number of its
-//! question. News has the number 0, and so has a summary that asks for it.
+//! question. `want` asks for items that were announced as `large`, and is answered with `news`.
 
 use alloc::{sync::Arc, vec, vec::Vec};
 
@@ -56,6 +58,8 @@ pub(crate) enum Kind {
     Large = 7,
     Who = 8,
     Seen = 9,
+    News = 10,
+    Want = 11,
 }
 
 impl Kind {
@@ -71,6 +75,8 @@ impl Kind {
             Self::Large,
             Self::Who,
             Self::Seen,
+            Self::News,
+            Self::Want,
         ];
         r.one_of("shared kind", 0, &all)
     }

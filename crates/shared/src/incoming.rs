@@ -49,19 +49,28 @@ impl SharedData {
             Kind::Large => self.on_large(from, &mut r)?,
             Kind::Who => self.on_who(from, &mut r)?,
             Kind::Seen => self.on_seen(&mut r)?,
+            Kind::News => self.merge_items(from, &mut r, self.passes_on())?,
+            Kind::Want => self.on_want(from, &mut r)?,
         }
         Ok(())
     }
 
-    /// Handles news, or a part of an answer.
+    /// Handles a part of an answer.
     fn on_items(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let number = r.u32("shared number")?;
         let part = r.u8("shared part")?;
         DecodeError::check("shared part", usize::from(part) < ANSWER_PAYLOADS_MAX)?;
         self.read_floor(r)?;
-        let is_news = number == 0;
-        let passes_on = is_news && self.passes_on();
         let before = self.stats;
+        self.merge_items(from, r, false)?;
+        let has_learnt = self.stats.items_merged > before.items_merged;
+        let lacks_some = self.stats.items_ahead > before.items_ahead;
+        self.on_part(from, (number, part), (has_learnt, lacks_some));
+        Ok(())
+    }
+
+    /// Merges the items of a payload. With `passes_on`, those that are new become news of this node.
+    fn merge_items(&mut self, from: SocketAddr, r: &mut Reader<'_>, passes_on: bool) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
             let item = Item::decode(r)?;
@@ -79,11 +88,6 @@ impl SharedData {
             }
         }
         self.ask_for(from, lacking);
-        if !is_news {
-            let has_learnt = self.stats.items_merged > before.items_merged;
-            let lacks_some = self.stats.items_ahead > before.items_ahead;
-            self.on_part(from, (number, part), (has_learnt, lacks_some));
-        }
         Ok(())
     }
 

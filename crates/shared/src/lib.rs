@@ -39,7 +39,7 @@
 //!
 //! ```text
 //!  a                                            b
-//!    │ set("k", 1) ─► items {k} ───────────────► merge, pass on      news
+//!    │ set("k", 1) ─► news {k} ────────────────► merge, pass on      news
 //!    │
 //!    │ root ───────────────────────────────────► equal               comparing, mostly
 //!    │ ◄──────────────────────────────────── done │

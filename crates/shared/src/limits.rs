@@ -203,7 +203,7 @@ const _: () = assert!(
     "all values of a node with all removals, each with a tag and two lengths, fit into a payload, too"
 );
 const _: () = assert!(
-    2 * LARGE_MAX * (8 + 8 + 2 + 16) <= PAYLOAD_BYTES_MAX,
+    2 * LARGE_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,
     "one payload asks for all that another one tells of"
 );
 const _: () = assert!(

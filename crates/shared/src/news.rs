@@ -111,10 +111,7 @@ impl SharedData {
         }
         let mut large = Vec::new();
         let mut has_small = false;
-        let payload = compose(Kind::Items, |w| {
-            w.u32(0)?;
-            w.u8(0)?;
-            w.u64(self.entries.floor.0)?;
+        let payload = compose(Kind::News, |w| {
             while let Some(key) = self.news.queue.front().filter(|_| large.len() < LARGE_MAX) {
                 let before = w.len();
                 let item = self.item(key, self.values_told(key));

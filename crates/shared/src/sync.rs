@@ -53,7 +53,7 @@ impl Sync {
     }
 }
 
-/// Numbers questions and offers. News has the number 0.
+/// Numbers questions and offers, beginning with 1.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers(u32);
 

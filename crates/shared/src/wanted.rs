@@ -4,22 +4,18 @@
 //! ```text
 //!  has it                                 lacks it
 //!    │ large {hash of its name, version} ───► │
-//!    │ ◄──────────────── summary of that name │
-//!    │ items ───────────────────────────────► merge, tell others that it is there
+//!    │ ◄──── want {hash of its name, state} ─ │
+//!    │ news ────────────────────────────────► merge, tell others that it is there
 //! ```
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    vec::Vec,
-};
+use alloc::collections::{BTreeMap, BTreeSet};
 use core::net::SocketAddr;
 
-use hobnob_wire::{Instant, Reader};
+use hobnob_wire::{Instant, Reader, VarInt};
 
 use crate::{
     codec::{Kind, Read, compose},
     data::SharedData,
-    digest::Range,
     item::ItemKey,
     limits::{ASK_PATIENCE, LARGE_MAX, WANTED_MAX},
     value_set::ValueSet,
@@ -66,7 +62,7 @@ impl SharedData {
         let payload = compose(Kind::Large, |w| {
             large.iter().try_for_each(|(name, version)| {
                 w.u64(*name)?;
-                w.u64(*version)
+                w.varint(VarInt::ZERO.saturating_add(*version))
             })
         });
         for to in targets {
@@ -77,7 +73,7 @@ impl SharedData {
     pub(crate) fn on_large(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
-            let large = (r.u64("shared name")?, r.u64("shared version")?);
+            let large = (r.u64("shared name")?, r.varint("shared version")?.get());
             let (name, version) = large;
             let mut known = self.digest.range(name, name);
             if !known.any(|(_, key)| self.large(key).1 >= version) {
@@ -96,13 +92,11 @@ impl SharedData {
         if names.is_empty() {
             return;
         }
-        let payload = compose(Kind::Summary, |w| {
-            w.u32(0)?;
+        let payload = compose(Kind::Want, |w| {
             names.iter().try_for_each(|name| {
-                let items = self.digest.range(*name, *name);
-                let items: Vec<_> = items.map(|(hashes, _)| hashes).collect();
-                let (first, last) = (*name, *name);
-                Range { first, last, items }.encode(w)
+                let known = self.digest.range(*name, *name).next();
+                w.u64(*name)?;
+                w.u64(known.map_or(0, |((_, state), _)| state))
             })
         });
         self.outbox.push(from, payload);

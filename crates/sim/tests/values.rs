@@ -270,3 +270,39 @@ fn failures_are_found_out_as_soon_with_values_as_without() {
     assert!(first <= before[0] + 2 * SECOND, "{first:?}");
     assert!(last <= before[1] + 3 * SECOND, "{last:?}");
 }
+
+/// Returns the bytes that all nodes send while `writers` of them replace their 4 KiB each second, for each change and
+/// each node that has to get it.
+fn bytes_per_delivery(size: u32, writers: u32) -> u64 {
+    const SECONDS: u8 = 10;
+    let mut world = World::new(0, size as usize, Conditions::LAN);
+    for id in world.ids.clone() {
+        world.fill(id);
+    }
+    world.until_all_know_all(ALL_KNOWN_WITHIN);
+    world.sim.run_for(10 * SECOND);
+    let (_, before) = world.sent();
+    for second in 100..100 + SECONDS {
+        for (number, id) in (0..).zip(world.ids.clone()) {
+            if number < writers {
+                world.set(id, "load", &[second; 4]);
+                for key in ["k0", "k1", "k2"] {
+                    world.set(id, key, &[second; 1_360]);
+                }
+            }
+            world.sim.run_for(SECOND / size);
+        }
+    }
+    world.until_all_know_all(ALL_KNOWN_WITHIN);
+    (world.sent().1 - before) / u64::from(u32::from(SECONDS) * writers * (size - 1))
+}
+
+#[test]
+fn values_that_change_each_second_cross_the_network_about_once_for_each_node() {
+    // The bounds include announcements, acks and gossip. One writer bears those costs alone.
+    for (size, writers, max) in [(16, 16, 4_590), (64, 1, 6_100), (64, 64, 4_560)] {
+        let bytes = bytes_per_delivery(size, writers);
+        println!("{writers} of {size} nodes write: {bytes} bytes for each delivery");
+        assert!(bytes <= max, "{writers} of {size}: {bytes} bytes");
+    }
+}

@@ -50,14 +50,15 @@ fn lived() -> (SharedData, Vec<Bytes>) {
         }
     }
     // Nobody tells of large items where all are told directly.
-    payloads.push(Bytes::from([&[7][..], &[1; 48]].concat()));
+    payloads.push(Bytes::from([&[7][..], &[1; 45]].concat()));
+    payloads.push(Bytes::from([&[11][..], &[1; 16], &[2; 16]].concat()));
     // Nobody asks about a writer that all know.
     payloads.push(Bytes::from([&[8, 4][..], &[1; 14]].concat()));
     payloads.push(Bytes::from([&[9, 4][..], &[1; 15]].concat()));
     let mut kinds: Vec<u8> = payloads.iter().map(|payload| payload[0]).collect();
     kinds.sort_unstable();
     kinds.dedup();
-    assert_eq!(kinds, Vec::from_iter(0..10), "there is one of each kind");
+    assert_eq!(kinds, Vec::from_iter(0..12), "there is one of each kind");
     (a, payloads)
 }
 
@@ -69,7 +70,7 @@ fn answered(copy: &mut SharedData) -> usize {
 
 proptest! {
     #[test]
-    fn any_bytes_are_survived(payload in prop::collection::vec(any::<u8>(), 0..300), kind in 0..11u8) {
+    fn any_bytes_are_survived(payload in prop::collection::vec(any::<u8>(), 0..300), kind in 0..13u8) {
         let (mut copy, _) = lived();
         let mut bytes = vec![kind];
         bytes.extend(payload);

@@ -84,8 +84,8 @@ fn play(ops: &[Op], stands_still: bool) -> Told {
         }
         for (writer, told) in writers.iter_mut().zip(&mut told) {
             while let Some(transmit) = writer.poll_transmit() {
-                // The other kind compares.
-                if transmit.payload[0] == 0 {
+                // Only news counts. The other kinds compare.
+                if transmit.payload[0] == 10 {
                     told.push(transmit.payload.clone());
                 }
                 writer.handle_sent(now, transmit.to, transmit.payload.len(), true);

@@ -303,7 +303,7 @@ fn all_values_together_are_4_kib_and_64_and_take_no_room_from_the_entries() {
 
 /// A payload that tells the values of a process, from one version to another.
 fn told(of: Process, base: u8, version: u8, values: &[(&str, usize)]) -> Vec<u8> {
-    let mut bytes = [&[0; 14][..], &[6, 4]].concat();
+    let mut bytes = vec![10, 6, 4];
     let IpAddr::V4(ip) = of.addr.ip() else {
         unreachable!("addresses here are of version 4");
     };

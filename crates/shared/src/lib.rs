@@ -66,6 +66,7 @@
 //! - An ephemeral entry ends on each node when that node hears that the writer is gone or was restarted. If the writer was
 //!   only out of reach, it writes the entry again as soon as it hears of this. A node that does not know the writer keeps
 //!   the entry for as long as it hears that another node does.
+//! - A node never goes back to earlier values of a process, and never sees only a part of one change.
 //! - Values end with their process too. A later process at the same address begins without values. The values of a
 //!   process that is gone can be read until they are [dropped](SharedData::retain_values). If a process hears of a
 //!   version of its values that it never had, it publishes its own values again under a later version.

@@ -39,8 +39,9 @@ impl SharedData {
             Item::Entry(_, slot) => slot.version.time <= latest,
             Item::Share(key, _) => key.period <= latest.period(),
             Item::Folded(_, folded) => Some(folded.through) <= foldable(latest),
-            // Their versions count changes, and do not depend on a clock.
-            Item::Values(..) => true,
+            // Their versions count changes, so only a lie brings them near a time. A limit that grows with the time
+            // always leaves the owner room to outbid that lie.
+            Item::Values(_, delta) => delta.version <= latest.0,
         }
     }
 

@@ -25,7 +25,7 @@ hobnob_wire::stats! {
         writes_refused: u64 = "shared_writes_refused_total",
         /// Items of peers that were new to this node.
         items_merged: u64 = "shared_items_merged_total",
-        /// Items of peers that were refused because their time is too far ahead.
+        /// Items of peers that were refused because their time or version is too far ahead.
         items_ahead: u64 = "shared_items_ahead_total",
         /// Entries and shares that were dropped because there were too many.
         items_evicted: u64 = "shared_items_evicted_total",

@@ -117,7 +117,7 @@ metrics! {
     Gauge "shared_clock_ahead_seconds" [] "How far the cluster's clock is ahead of this machine's. If it stays large, a machine's clock is wrong."
     Counter "shared_writes_refused_total" [] "Writes refused here, as there is no room."
     Counter "shared_items_merged_total" [] "Changes of other nodes that were new here."
-    Counter "shared_items_ahead_total" [] "Changes of other nodes not believed, as their time is too far ahead."
+    Counter "shared_items_ahead_total" [] "Changes of other nodes not believed, as their time or version is too far ahead."
     Counter "shared_items_evicted_total" [] "Entries and counters that gave way, as there were too many."
     Counter "shared_news_dropped_total" [] "Changes not told at once, as too many waited. Comparisons carry them later."
     Counter "shared_payloads_withheld_total" [] "Payloads not sent yet, as too much was on its way to their node."

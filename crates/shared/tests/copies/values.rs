@@ -363,6 +363,37 @@ fn a_false_version_is_outbid_by_its_owner() {
 }
 
 #[test]
+fn a_false_version_that_its_owner_could_not_outbid_is_refused() {
+    let mut net = Net::new(10, 3);
+    net.set_value(0, "zone", "south");
+    net.run(10 * SECOND);
+    let (now, one, liar) = (net.now, net.process(0), net.process(2));
+    let mut lie = told(one, 0, 0, &[]);
+    // The version becomes the largest varint.
+    lie.splice(lie.len() - 2..lie.len() - 1, [255; 8]);
+    assert_eq!(net.at(1).handle_payload(now, liar.addr, &lie), Ok(()));
+    net.set_value(0, "zone", "north");
+    net.until_all_know(20 * SECOND);
+    assert_eq!(net.at(1).stats().items_ahead, 1);
+}
+
+#[test]
+fn the_same_seed_gives_the_same_payloads_and_events() {
+    let history = |seed| {
+        let mut net = Net::new(seed, 20);
+        net.loss = 0.2;
+        for node in 0..20 {
+            net.set_value(node, "a", node.to_string());
+            net.set(node, "b", &node.to_string());
+        }
+        net.run(20 * SECOND);
+        (net.payloads, net.bytes, net.events(7))
+    };
+    assert_eq!(history(1), history(1));
+    assert_ne!(history(1), history(2));
+}
+
+#[test]
 fn nobody_speaks_for_this_node_or_for_a_process_that_is_outlived() {
     let mut b = copy(1);
     b.peer_up(NOW, process(0, 1));

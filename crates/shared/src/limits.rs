@@ -69,8 +69,8 @@ pub const NEWS_MAX: usize = 1 << 16;
 /// joins may get entries before it knows the members, in a large cluster several seconds before.
 pub const ORPHANED_FOR: Duration = Duration::from_secs(30);
 
-/// How many random peers are asked at a time about such writers. What a single node has seen then reaches a thousand
-/// nodes in less than [`ORPHANED_FOR`].
+/// How many random peers are asked at a time about such writers. The number of nodes that know of a sighting grows
+/// by up to this factor with each round of questions, and there are about six rounds in [`ORPHANED_FOR`].
 pub const WHO_PEERS: usize = 8;
 
 /// The shortest time between two such questions. Usually there is one with each comparison.

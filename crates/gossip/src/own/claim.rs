@@ -164,13 +164,13 @@ impl OwnNode {
         // The news that it is back may be older than its death. Then other nodes find that out while this node waits.
         let is_back = self.claim.missed == Some(rival.identity());
         let config = &self.config;
-        let (asks, pause, at_once) = if is_settled || is_back {
+        let (asks, pause) = if is_settled || is_back {
             let pause = config.probe_period / ASKS_PER_PERIOD;
-            (KEEPS_PERIODS * ASKS_PER_PERIOD, pause, is_back)
+            (KEEPS_PERIODS * ASKS_PER_PERIOD, pause)
         } else {
             // At 30 % loss in both directions, all questions fail once in two hundred times. Other nodes do not rely on
             // that: they ask too.
-            (QUESTIONS, config.probe_timeout / QUESTIONS, is_older)
+            (QUESTIONS, config.probe_timeout / QUESTIONS)
         };
         let same = |ask: &&mut (Life, Check)| ask.0.identity() == rival.identity();
         let Some((whom, ask)) = self.claim.ask.as_mut().filter(same) else {
@@ -181,7 +181,12 @@ impl OwnNode {
         };
         *whom = rival;
         let is_over = ask.ends_at <= now;
-        if ask.answers > 0 && (at_once || is_over) || is_back && is_over {
+        let has_answered = ask.answers > 0;
+        let yields = match is_over {
+            true => has_answered || is_back,
+            false => has_answered && !is_settled && (is_older || is_back),
+        };
+        if yields {
             Step::Yield
         } else if is_over {
             Step::DeclareDead
@@ -228,3 +233,7 @@ enum Step {
     Yield,
     DeclareDead,
 }
+
+#[cfg(test)]
+#[path = "../../tests/unit/claim.rs"]
+mod tests;

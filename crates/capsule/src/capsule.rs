@@ -60,6 +60,15 @@ impl Capsule {
         pack::pack(None, self)
     }
 
+    /// Appends the [packed](Self::pack) capsule to `buffer`.
+    ///
+    /// # Errors
+    ///
+    /// As for [`pack`](Self::pack). The buffer is unchanged then.
+    pub fn pack_into(&self, buffer: &mut Vec<u8>) -> Result<(), ConvertError> {
+        self.pack().map(|packed| buffer.extend(packed))
+    }
+
     /// Returns the capsule that was packed.
     ///
     /// `packed` may come from an untrusted sender. Anything that is not exactly the packing of a capsule is an error.

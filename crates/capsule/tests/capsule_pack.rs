@@ -127,3 +127,13 @@ proptest! {
         prop_assert_eq!(Capsule::unpack(&both.pack().unwrap()).unwrap(), both);
     }
 }
+
+#[test]
+fn pack_into_appends_the_whole_capsule_or_nothing() {
+    let mut buffer = vec![9, 9];
+    let small = Capsule::new().with("a", 1u8);
+    small.pack_into(&mut buffer).unwrap();
+    let too_large = Capsule::new().with("b", vec![0u8; MAX_PACKED_LEN]);
+    too_large.pack_into(&mut buffer).unwrap_err();
+    assert_eq!(buffer, [9, 9, 1, 1, 1, b'a', 6, 1]);
+}

@@ -1,5 +1,8 @@
 //! The errors of calls, one enum for each kind of call.
 
+// A new failure of the cores must get its own error here. A wildcard would report it as another one.
+#![deny(clippy::wildcard_enum_match_arm)]
+
 use std::net::SocketAddr;
 
 use hobnob_endpoint::{
@@ -328,36 +331,18 @@ impl From<CallError> for RequestError {
     }
 }
 
-/// These are the errors that can occur before a message is sent.
-impl From<RequestError> for USendError {
-    fn from(error: RequestError) -> Self {
-        match error {
-            RequestError::PeerDown => Self::PeerDown,
-            RequestError::PeerRestarted => Self::PeerRestarted,
-            RequestError::Reserved { command } => Self::Reserved { command },
-            RequestError::Encode(error) => Self::Encode(error),
-            RequestError::BadAddress => Self::BadAddress,
-            RequestError::TooManyPeers => Self::TooManyPeers,
-            RequestError::TooLarge { len, max } => Self::TooLarge { len, max },
-            RequestError::Closed => Self::Closed,
-            // The caller waits for a session and for room until its timeout.
-            RequestError::Timeout | RequestError::QueueFull => Self::Timeout,
-            // Unreliable messages are not answered, so none of these errors occurs for them.
-            RequestError::NoNode
-            | RequestError::NoHandler
-            | RequestError::Overloaded
-            | RequestError::Handler(_)
-            | RequestError::Answer(_)
-            | RequestError::AnswerDropped
-            | RequestError::AnswerTooLarge
-            | RequestError::TooLargeForPeer
-            | RequestError::Malformed => Self::Timeout,
-        }
-    }
-}
-
 impl From<CallError> for USendError {
     fn from(error: CallError) -> Self {
-        RequestError::from(error).into()
+        match error {
+            CallError::PeerDown | CallError::Refused(Refused::Forgotten) => Self::PeerDown,
+            CallError::PeerRestarted => Self::PeerRestarted,
+            CallError::BadAddress => Self::BadAddress,
+            CallError::TooManyPeers => Self::TooManyPeers,
+            CallError::Reserved(Command(command)) => Self::Reserved { command },
+            CallError::Refused(Refused::TooLarge { len, max }) => Self::TooLarge { len, max },
+            // The caller waits for a session and for room until its timeout.
+            CallError::NotConnected
+            | CallError::Refused(Refused::QueueFull | Refused::DeadlinePassed) => Self::Timeout,
+        }
     }
 }

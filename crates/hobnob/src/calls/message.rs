@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hobnob_endpoint::wire::Command;
+use hobnob_endpoint::{CallError, wire::Command};
 
-use crate::{error::RequestError, mesh::Mesh, payload::EncodeError};
+use crate::{mesh::Mesh, payload::EncodeError};
 
 /// A payload with its command, the node that sends it, and its timeout.
 pub(crate) struct Message {
@@ -29,10 +29,11 @@ impl Message {
     }
 
     /// Takes the payload out, or returns why the message cannot be sent.
-    pub(super) fn take_payload(&mut self) -> Result<Bytes, RequestError> {
-        let Command(command) = self.command;
+    pub(super) fn take_payload<E: From<CallError> + From<EncodeError>>(
+        &mut self,
+    ) -> Result<Bytes, E> {
         if self.command.is_reserved() && !self.reserved {
-            return Err(RequestError::Reserved { command });
+            return Err(CallError::Reserved(self.command).into());
         }
         Ok(std::mem::replace(&mut self.payload, Ok(Bytes::new()))?)
     }

@@ -24,7 +24,7 @@ use crate::{
 impl Message {
     /// Takes the payload out, or returns why the message cannot be sent.
     fn checked(&mut self) -> Result<Bytes, USendError> {
-        let payload = self.take_payload()?;
+        let payload = self.take_payload::<USendError>()?;
         if self.mesh.inner.is_closed() {
             return Err(USendError::Closed);
         }

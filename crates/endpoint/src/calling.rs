@@ -21,6 +21,14 @@ pub struct Target {
     pub generation: Option<Generation>,
 }
 
+impl Target {
+    /// Whether the target is the process that began at `addr` with the generation `first`. That process may have taken
+    /// later generations since.
+    pub fn means(self, addr: SocketAddr, first: Generation) -> bool {
+        self.addr == addr && self.generation.is_none_or(|meant| meant >= first)
+    }
+}
+
 /// The destination of the last call. Most calls go to the same one as the call before. So the peer need not be looked
 /// up again, as long as neither the members nor the sessions have changed.
 #[derive(Clone, Copy)]
@@ -146,6 +154,11 @@ impl Endpoint {
         self.messaging.handled(count);
     }
 
+    /// Whether a target is this process, and not an earlier one at its address.
+    pub fn is_me(&self, to: Target) -> bool {
+        to.means(self.addr, self.first_generation)
+    }
+
     /// The latest process that gossip or a session has shown at an address.
     pub fn process_at(&self, addr: SocketAddr) -> Option<Generation> {
         if addr == self.addr {
@@ -185,6 +198,9 @@ impl Endpoint {
     fn find_peer(&mut self, now: Instant, to: Target) -> Result<Peer, CallError> {
         if !can_be_node(to.addr) {
             return Err(CallError::BadAddress);
+        }
+        if to.addr == self.addr && !self.is_me(to) {
+            return Err(CallError::PeerRestarted);
         }
         let known = self.sessions.peer_at(to.addr);
         let proven = known

@@ -29,6 +29,8 @@ use crate::{
 /// One node of the mesh. See the [crate's documentation](crate) for how to drive it.
 pub struct Endpoint {
     pub(crate) addr: SocketAddr,
+    /// The generation with which this process began.
+    pub(crate) first_generation: Generation,
     pub(crate) sessions: Sessions,
     pub(crate) gossip: Gossip,
     pub(crate) messaging: Messaging,
@@ -97,6 +99,7 @@ impl Endpoint {
             shared: SharedData::new(config.shared, process(me), seed(), now, unix_time)?,
             shared_under_way: UnderWay::default(),
             meant: BTreeMap::new(),
+            first_generation: config.generation,
             last_target: None,
             refused: BTreeMap::new(),
             strangers: Strangers::default(),

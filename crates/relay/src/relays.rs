@@ -107,7 +107,7 @@ impl Relays {
             limit: u32::try_from(limit).unwrap_or(u32::MAX),
             silence_ms: u16::try_from(silence.as_millis()).unwrap_or(u16::MAX),
         };
-        let here = to.iter().position(|to| to.addr == endpoint.addr());
+        let here = to.iter().position(|to| endpoint.is_me(*to));
         let process = |to: &Target| Target {
             generation: to.generation.or_else(|| endpoint.process_at(to.addr)),
             ..*to

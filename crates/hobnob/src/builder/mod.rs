@@ -31,6 +31,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) address: SocketAddr,
+    /// The generation with which this process began.
+    pub(crate) first_generation: hobnob_endpoint::wire::Generation,
     pub(crate) reach: Reach,
     pub(crate) datagram_bytes_max: usize,
     pub(crate) message_bytes_max: usize,

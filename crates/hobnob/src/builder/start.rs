@@ -143,6 +143,7 @@ impl Options {
         }
         let settings = Settings {
             address,
+            first_generation: ground.generation,
             reach,
             datagram_bytes_max: datagram_bytes,
             message_bytes_max,

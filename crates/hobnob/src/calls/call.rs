@@ -219,7 +219,7 @@ impl<T> UnderWay<T> {
     #[inline(always)]
     fn begin(&self, outbound: Outbound, waker: &Waker) -> State {
         let inner = &self.mesh.inner;
-        if outbound.to.addr == self.mesh.address() && !inner.is_closed() {
+        if local::is_me(&self.mesh, outbound.to) && !inner.is_closed() {
             return State::Local(Box::pin(local::call(self.mesh.clone(), outbound)));
         }
         let token = inner.begin(outbound, self.asked, waker);

@@ -134,7 +134,7 @@ impl Usend {
 
     async fn run(mut self) -> Result<(), USendError> {
         let payload = self.message.checked()?;
-        if self.to.address() == self.message.mesh.address() {
+        if local::is_me(&self.message.mesh, self.to.0) {
             return self.message.deliver_here(&payload);
         }
         let (to, mut result) = ([self.to], [Ok(())]);
@@ -230,8 +230,7 @@ impl UsendMany {
         let to = self.to.each();
         let mut results: Vec<Result<(), USendError>> = vec![Ok(()); to.len()];
         let mut later = Vec::new();
-        let me = mesh.address();
-        let is_own = |place: &usize| to[*place].address() == me;
+        let is_own = |place: &usize| local::is_me(mesh, to[*place].0);
         let (own, places): (Vec<usize>, Vec<usize>) = (0..to.len()).partition(is_own);
         if let Some(place) = own.first() {
             results[*place] = self.message.deliver_here(payload);

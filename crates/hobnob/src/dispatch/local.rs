@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use futures_util::FutureExt;
 use hobnob_endpoint::{
+    Target,
     messaging::{Call, CallKind},
     wire::{Command, StreamId},
 };
@@ -15,6 +16,12 @@ use super::{
     streams::{self, Job, JobPlace},
 };
 use crate::{calls::Outbound, error::RequestError, handler::Context, mesh::Mesh};
+
+/// Returns whether a target is this process, and not an earlier one at its address.
+#[inline]
+pub(crate) fn is_me(mesh: &Mesh, to: Target) -> bool {
+    to.means(mesh.address(), mesh.inner.settings.first_generation)
+}
 
 /// Makes a call from this node to itself. A request's handlers run as part of the call.
 pub(crate) async fn call(mesh: Mesh, outbound: Outbound) -> Result<Bytes, RequestError> {

@@ -22,7 +22,7 @@ use hobnob_endpoint::{
 use crate::{
     DeliveryError, Node,
     hop::{Hop, Outcome},
-    limits::{NAME_BYTES_MAX, ONCE_BYTES_MAX},
+    limits::{NAME_BYTES_MAX, ONCE_BYTES_MAX, PATIENCE_ROUND_TRIPS},
 };
 
 /// A message, and the targets that this node has to bring it to.
@@ -175,7 +175,8 @@ async fn silence(node: &impl Node, of: Target, max: Duration) {
     loop {
         node.sleep(max / 4).await;
         let sign = pin!(node.request(of, Bytes::new()));
-        if let Either::Right(_) = select(sign, pin!(node.sleep(max * 3 / 4))).await {
+        let patience = (max * 3 / 4).max(node.round_trip(of) * PATIENCE_ROUND_TRIPS);
+        if let Either::Right(_) = select(sign, pin!(node.sleep(patience))).await {
             return;
         }
     }

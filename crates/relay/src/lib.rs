@@ -75,6 +75,9 @@ pub trait Node: Sync {
         payload: Bytes,
     ) -> impl Future<Output = Result<Bytes, DeliveryError>> + Send;
 
+    /// The measured round trip to a node, or zero if there is none yet.
+    fn round_trip(&self, to: Target) -> Duration;
+
     /// Waits for `time`.
     fn sleep(&self, time: Duration) -> impl Future<Output = ()> + Send;
 }

@@ -22,8 +22,13 @@ pub const SILENCES_PER_TIMEOUT: u32 = 10;
 /// The shortest silence after which a node is given up. A single lost datagram does not cause it.
 pub const SILENCE_MIN: Duration = Duration::from_millis(200);
 
-/// The longest silence after which a node is given up. So a dead node delays its part by no more than a second.
+/// The longest silence after which a node is given up. So a dead node delays its part by no more than a second, unless
+/// the path to it is very slow.
 pub const SILENCE_MAX: Duration = Duration::from_secs(1);
+
+/// A node has at least this many round trips to give a sign of life. Otherwise every node behind a slow path would
+/// count as silent.
+pub const PATIENCE_ROUND_TRIPS: u32 = 2;
 
 /// A node serves targets for another node only while all its errands take no more bytes than this, including the copies
 /// of the payload in their hops. It is as much as messaging uses to put messages together. Beyond it the node takes the

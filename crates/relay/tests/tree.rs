@@ -81,6 +81,10 @@ impl Node for Script {
         answers.remove(0).map(Bytes::from)
     }
 
+    fn round_trip(&self, _: Target) -> Duration {
+        Duration::ZERO
+    }
+
     async fn sleep(&self, time: Duration) {
         if time > SILENCE_MAX {
             pending::<()>().await;
@@ -117,25 +121,43 @@ fn an_answer_covers_its_part_and_the_origin_tries_the_rest() {
     assert_eq!(relays.stats().errands, 0);
 }
 
+/// Keeps all requests, and never answers.
+#[derive(Default)]
+struct Catch(Mutex<Vec<(Target, Bytes)>>);
+
+impl Node for Catch {
+    async fn request(&self, to: Target, payload: Bytes) -> Result<Bytes, DeliveryError> {
+        self.0
+            .lock()
+            .expect("no panic while it is locked")
+            .push((to, payload));
+        pending().await
+    }
+
+    fn round_trip(&self, _: Target) -> Duration {
+        Duration::ZERO
+    }
+
+    fn sleep(&self, _: Duration) -> impl Future<Output = ()> + Send {
+        pending()
+    }
+}
+
+impl Catch {
+    fn caught(self) -> Vec<(Target, Bytes)> {
+        self.0.into_inner().expect("no panic while it is locked")
+    }
+}
+
 /// A hop as another node would get it, from a fan-out of this endpoint.
 fn hop(relays: &mut Relays, endpoint: &mut Endpoint, others: &[u8]) -> Bytes {
-    struct Catch(Mutex<Bytes>);
-    impl Node for Catch {
-        async fn request(&self, _: Target, payload: Bytes) -> Result<Bytes, DeliveryError> {
-            *self.0.lock().expect("no panic while it is locked") = payload;
-            pending().await
-        }
-        fn sleep(&self, _: Duration) -> impl Future<Output = ()> + Send {
-            pending()
-        }
-    }
-    let caught = Catch(Mutex::default());
+    let node = Catch::default();
     let to: Vec<u8> = [2].iter().chain(others).copied().collect();
     let report = begin(relays, endpoint, &to)
-        .fan_out(&caught, TIMEOUT)
+        .fan_out(&node, TIMEOUT)
         .now_or_never();
     assert_eq!(report, None);
-    caught.0.into_inner().expect("no panic while it is locked")
+    node.caught().remove(0).1
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     future::Future,
+    net::SocketAddr,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard},
     task::{Context, Poll, Wake, Waker},
@@ -71,6 +72,8 @@ struct Io {
     hops: BTreeMap<u64, usize>,
     /// Errands that have sent hops since the last call of [`Errands::in_flight`].
     grown: BTreeSet<u64>,
+    /// The round trip to each node, as of the last request to it.
+    round_trips: BTreeMap<SocketAddr, Duration>,
     last: u64,
     given_up: u64,
 }
@@ -138,6 +141,11 @@ impl Node for Seen {
     fn request(&self, to: Target, payload: Bytes) -> impl Future<Output = Answer> + Send {
         let hop_of = (!payload.is_empty()).then_some(self.errand);
         self.wish(hop_of, Wish::Ask(to, payload, self.deadline))
+    }
+
+    fn round_trip(&self, to: Target) -> Duration {
+        let io = lock(&self.io);
+        io.round_trips.get(&to.addr).copied().unwrap_or_default()
     }
 
     async fn sleep(&self, time: Duration) {
@@ -360,6 +368,10 @@ impl Errands {
     fn fulfil(&mut self, at: &mut At<'_>, number: u64, wish: Wish) {
         match wish {
             Wish::Ask(to, payload, deadline) => {
+                let peer = at.endpoint.sessions().peer_at(to.addr);
+                let round_trip = peer.and_then(|it| at.endpoint.messages().link(it)?.round_trip);
+                let measured = round_trip.map(|round_trip| (to.addr, round_trip));
+                lock(&self.io).round_trips.extend(measured);
                 let call = Call {
                     command: Command::RELAY,
                     payload,

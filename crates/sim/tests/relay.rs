@@ -366,3 +366,18 @@ fn the_same_seed_gives_the_same_run() {
     assert_eq!(run(21), run(21));
     assert_ne!(run(21).0, run(22).0);
 }
+
+#[test]
+fn a_round_trip_longer_than_the_silence_is_not_taken_for_silence() {
+    // With a timeout of two seconds a node is given up after 200 ms, unless its round trip is known to be long.
+    for seed in 0..5 {
+        let slow = Conditions::LAN.with_latency(120 * MILLISECOND, 130 * MILLISECOND);
+        let mut field = Field::with(seed, 16, slow, |config| {
+            config.gossip = gossip::GossipConfig::new(gossip::Profile::Wan);
+        });
+        let targets: Vec<NodeId> = field.ids[1..].to_vec();
+        let relayed = field.relay(COMMAND, &targets, LIMIT, 2 * SECOND);
+        let report = field.ended(relayed);
+        field.check(relayed, &report, |_| true);
+    }
+}

@@ -79,8 +79,8 @@ impl SendMany {
     /// The [`Report`] means the same as without a tree. `Ok` says that this very process has taken the message for its
     /// handlers, which run at most once. [`NoHandler`](SendError::NoHandler) and [`Overloaded`](SendError::Overloaded)
     /// say that it has not taken the message and will not. If a relaying node dies or falls silent, this is noticed
-    /// after a tenth of the timeout (0.2 to 1 second), and other nodes take over its part. This node itself tries the
-    /// nodes that no relay could reach, until the timeout.
+    /// after a tenth of the timeout (0.2 to 1 second, but at least two round trips), and other nodes take over its
+    /// part. This node itself tries the nodes that no relay could reach, until the timeout.
     ///
     /// An address stands for the process that is known there when the call begins. Handlers see this node as
     /// the [sender](crate::Context::sender).

@@ -54,6 +54,11 @@ impl Node for Relaying {
             })
     }
 
+    fn round_trip(&self, to: Target) -> Duration {
+        let link = self.mesh.link(to.addr).unwrap_or_default();
+        link.round_trip.unwrap_or_default()
+    }
+
     async fn sleep(&self, time: Duration) {
         tokio::time::sleep(time).await;
     }

@@ -1,4 +1,4 @@
-//! The history of the path to a peer. It is shown to people, and no decision depends on it.
+//! The history of the path to a peer. It is for the layers above: no decision of this crate depends on it.
 
 use core::time::Duration;
 

@@ -126,7 +126,7 @@ impl Endpoint {
     ///
     /// # Errors
     ///
-    /// [`Failure::NoHandler`] or [`Failure::Overloaded`].
+    /// [`Failure::NoHandler`], [`Failure::TooLarge`] or [`Failure::Overloaded`].
     pub fn take_relayed(
         &mut self,
         origin: SocketAddr,
@@ -136,6 +136,9 @@ impl Endpoint {
     ) -> Result<(), Failure> {
         if !self.messaging.is_registered(command) {
             return Err(Failure::NoHandler);
+        }
+        if payload.len() > self.messaging.config().message_bytes_max {
+            return Err(Failure::TooLarge);
         }
         if !self.messaging.has_place() || is_reliable && !self.messaging.take_place() {
             return Err(Failure::Overloaded);

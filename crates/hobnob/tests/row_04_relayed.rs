@@ -220,3 +220,24 @@ async fn an_unreliable_message_reaches_all_over_loopback() {
     assert!(report.failures().all(|(_, error)| too_large(error)));
     assert_eq!(report.delivered(), 0);
 }
+
+#[tokio::test]
+async fn a_node_that_is_in_too_many_trees_sends_to_each_node_itself() {
+    let (meshes, others, log) = field().await;
+    let (_socket, nobody) = common::black_hole();
+    let (origin, payload) = (&meshes[0], Bytes::from(vec![0; (1 << 20) - (16 << 10)]));
+    // Each of these counts for one of the 256 MiB.
+    let mut trees = Vec::new();
+    for _ in 0..256 {
+        let call = origin
+            .send_many(COMMAND, [nobody], payload.clone(), 1)
+            .relayed();
+        trees.push(Box::pin(call.timeout(common::NEVER).into_future()));
+        assert!(is_pending(trees.last_mut().unwrap()).await);
+    }
+    let call = origin.send_many(COMMAND, &others, "", 2).relayed();
+    assert!(ends("send_many", call).await.is_complete());
+    log.is(origin.address(), others).await;
+    let is_unused = |mesh: &Mesh| mesh.stats().get("relays_taken_total") == Some(0);
+    assert!(meshes.iter().all(is_unused), "there was no tree");
+}

@@ -1,4 +1,12 @@
-//! The encoding of hops and of their answers.
+//! The encoding of hops and of their answers, by postcard. Numbers are varints with 7 bits in each byte, the lowest
+//! first.
+//!
+//! ```text
+//! hop     = origin: address, generation | serial | floor | command | limit | silence in ms
+//!         | count | count × (address, 0 or 1 and a generation) | payload
+//! address = 0 and 4 bytes, or 1 and 16 bytes | port
+//! answer  = count | count × (0 unreached, 1 taken, 2 no handler, 3 overloaded, 4 too large)
+//! ```
 
 use alloc::vec::Vec;
 use core::{net::SocketAddr, time::Duration};
@@ -45,6 +53,8 @@ pub(crate) enum Outcome {
     NoHandler,
     /// The node had too much to do.
     Overloaded,
+    /// The message is larger than the node accepts.
+    TooLarge,
 }
 
 impl Hop {
@@ -95,6 +105,7 @@ impl Outcome {
             Self::Taken => Ok(()),
             Self::NoHandler => Err(Failure::NoHandler.into()),
             Self::Overloaded => Err(Failure::Overloaded.into()),
+            Self::TooLarge => Err(Failure::TooLarge.into()),
             Self::Unreached => Err(Failure::Timeout.into()),
         }
     }

@@ -29,6 +29,7 @@
 //!   the message. If it restarts meanwhile, both processes may get it.
 //! - The results "no handler" and "overloaded" come from the node itself. They are final: the node will not handle the
 //!   message later.
+//! - A node takes a message only if it knows the process that the hop names as the origin.
 //! - A node has at most `limit` hops of one fan-out in flight.
 //! - The answer to a hop has one result for each node of the part, and no addresses. So a node can only report results
 //!   for the nodes that it was given.

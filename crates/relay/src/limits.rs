@@ -30,14 +30,16 @@ pub const SILENCE_MAX: Duration = Duration::from_secs(1);
 /// count as silent.
 pub const PATIENCE_ROUND_TRIPS: u32 = 2;
 
-/// A node serves targets for another node only while all its errands take no more bytes than this, including the copies
-/// of the payload in their hops. It is as much as messaging uses to put messages together. Beyond it the node takes the
-/// message itself, but does not pass it on.
+/// The most bytes that all errands of a node take, including the copies of the payload in hops for other nodes. It is
+/// as much as messaging uses to put messages together. Beyond it the node takes a relayed message itself, but does not
+/// pass it on, and begins no tree of its own.
 pub const ERRANDS_BYTES_MAX: usize = 256 << 20;
 
-/// The bytes that an errand counts for besides its payload, for its targets and their requests. There is room for
-/// 16,384 errands.
+/// The bytes that an errand counts for besides its payload. There is room for at most 16,384 errands.
 pub const ERRAND_BYTES: usize = 16 << 10;
+
+/// The bytes that each target of another node's errand counts for, with its requests.
+pub const TARGET_BYTES: usize = 1 << 10;
 
 /// The most bytes that the copies of one payload may take in hops that are in flight: as many as may wait for one peer.
 /// So a large payload goes to fewer nodes at a time, but at least to one.

@@ -24,7 +24,7 @@ use crate::{
     hop::{Hop, Outcome},
     limits::{
         ERRAND_BYTES, ERRANDS_BYTES_MAX, ONCE_BYTES_MAX, ORIGINS_MAX, REMEMBERED_MAX,
-        REMEMBERED_PER_ORIGIN_MAX, SILENCES_PER_TIMEOUT,
+        REMEMBERED_PER_ORIGIN_MAX, SILENCES_PER_TIMEOUT, TARGET_BYTES,
     },
 };
 
@@ -78,6 +78,7 @@ impl Relays {
     /// # Errors
     ///
     /// [`CallError`] if the message is too large. An unreliable one has to fit into a datagram together with a hop.
+    /// [`SendError::QueueFull`] if the errands in progress take [`ERRANDS_BYTES_MAX`] already.
     pub fn begin(
         &mut self,
         endpoint: &mut Endpoint,
@@ -95,7 +96,9 @@ impl Relays {
             return Err(SendError::TooLarge { len, max }.into());
         }
         let (serial, reserved) = match timeout {
-            Some(_) => self.enter(ERRAND_BYTES + len),
+            Some(_) => self
+                .reserve(ERRAND_BYTES + len)
+                .ok_or(SendError::QueueFull)?,
             None => (NEVER_REMEMBERED, Arc::default()),
         };
         let silence = timeout.unwrap_or_default() / SILENCES_PER_TIMEOUT;
@@ -129,12 +132,13 @@ impl Relays {
         let mut named = BTreeSet::new();
         let mut is_served = |to: Target| is_acquainted(endpoint, to) && named.insert(to.addr);
         errand.targets.retain(|(_, to)| is_served(*to));
-        let copies = errand.limit().min(errand.targets.len());
-        let bytes = ERRAND_BYTES + errand.payload.len() * (1 + copies);
-        if copies > 0 && self.stats().bytes + bytes <= ERRANDS_BYTES_MAX {
-            errand.reserved = self.enter(bytes).1;
-        } else {
-            errand.targets.clear();
+        errand.targets.shrink_to_fit();
+        let targets = errand.targets.len();
+        let copies = errand.limit().min(targets);
+        let bytes = ERRAND_BYTES + targets * TARGET_BYTES + errand.payload.len() * (1 + copies);
+        match (targets > 0).then(|| self.reserve(bytes)).flatten() {
+            Some((_, reserved)) => errand.reserved = reserved,
+            None => errand.targets = Vec::new(),
         }
         Some(errand)
     }
@@ -151,12 +155,17 @@ impl Relays {
         }
     }
 
-    fn enter(&mut self, bytes: usize) -> (u64, Arc<usize>) {
+    /// Numbers a new errand and reserves its bytes. `None` if there is no room.
+    fn reserve(&mut self, bytes: usize) -> Option<(u64, Arc<usize>)> {
         self.errands.retain(|_, bytes| is_under_way(bytes));
+        let in_use: usize = self.errands.values().map(|bytes| **bytes).sum();
+        if in_use + bytes > ERRANDS_BYTES_MAX {
+            return None;
+        }
         self.last += 1;
         let reserved = Arc::new(bytes);
         self.errands.insert(self.last, reserved.clone());
-        (self.last, reserved)
+        Some((self.last, reserved))
     }
 
     /// Creates an errand. `here` is the place of this node among the targets, if it is one of them.
@@ -189,13 +198,12 @@ impl Relays {
         let is_there = |(addr, generation): (SocketAddr, u64)| {
             endpoint.process_at(addr) == Some(Generation(generation))
         };
-        if hop.serial == NEVER_REMEMBERED {
-            return take(endpoint, hop, payload);
-        }
-        // Only the fan-outs of known processes are remembered. A hop can name any origin, and there is not room for
-        // all.
+        // A hop can name any origin. Handlers may send to that address, and there is no room to remember all.
         if !is_there(hop.origin) {
             return Outcome::Unreached;
+        }
+        if hop.serial == NEVER_REMEMBERED {
+            return take(endpoint, hop, payload);
         }
         if !self.origins.contains_key(&hop.origin) {
             self.origins.retain(|origin, _| is_there(*origin));
@@ -237,6 +245,7 @@ fn take(endpoint: &mut Endpoint, hop: &Hop, payload: &Bytes) -> Outcome {
     match endpoint.take_relayed(hop.origin.0, command, payload.clone(), is_reliable) {
         Ok(()) => Outcome::Taken,
         Err(Failure::NoHandler) => Outcome::NoHandler,
+        Err(Failure::TooLarge) => Outcome::TooLarge,
         Err(_) => Outcome::Overloaded,
     }
 }

@@ -12,12 +12,15 @@ use futures_util::FutureExt;
 use hobnob_endpoint::{
     CallError, Endpoint, EndpointConfig, Event, Target,
     gossip::{Metadata, MetadataFields},
-    messaging::Failure,
-    wire::{Command, Generation, Instant},
+    messaging::{Failure, SendError},
+    wire::{Command, Generation, Instant, Path},
 };
 use hobnob_relay::{
     DeliveryError, Errand, Node, Relays,
-    limits::{REMEMBERED_PER_ORIGIN_MAX, SILENCE_MAX},
+    limits::{
+        ERRAND_BYTES, ERRANDS_BYTES_MAX, HOPS_BYTES_MAX, REMEMBERED_PER_ORIGIN_MAX, SILENCE_MAX,
+        TARGET_BYTES,
+    },
 };
 use rand::{RngExt, SeedableRng, rngs::ChaCha8Rng};
 
@@ -29,13 +32,17 @@ fn addr(last: u8) -> SocketAddr {
 }
 
 fn endpoint() -> Endpoint {
+    endpoint_at(1)
+}
+
+fn endpoint_at(last: u8) -> Endpoint {
     let fields = MetadataFields {
         node_type: "relay".into(),
         ..MetadataFields::default()
     };
     let metadata = Metadata::new(fields).expect("it is small");
-    let config = EndpointConfig::new(addr(1), Generation(7), metadata);
-    let seed = hobnob_endpoint::seed(1);
+    let config = EndpointConfig::new(addr(last), Generation(7), metadata);
+    let seed = hobnob_endpoint::seed(last.into());
     let mut endpoint = Endpoint::new(config, seed, Instant::ZERO).expect("it can run");
     endpoint.register(COMMAND);
     endpoint
@@ -225,4 +232,149 @@ fn strange_bytes_do_no_harm() {
     }
     assert!(refused > 1_000, "{refused}");
     assert_eq!(relays.stats().errands, 0);
+}
+
+/// An endpoint that has sessions with these nodes. Their generation is 7, as its own.
+fn acquainted(others: impl IntoIterator<Item = u8>) -> Endpoint {
+    fn pass(from: &mut Endpoint, to: &mut Endpoint) {
+        let mut buffer = [0; 1_500];
+        while let Some(transmit) = from.poll_transmit(Instant::ZERO, &mut buffer, 1) {
+            let (from, datagrams) = (from.addr(), transmit.datagrams(&buffer));
+            let path = Path {
+                from,
+                to: transmit.to,
+            };
+            for datagram in datagrams {
+                to.handle_datagram(Instant::ZERO, path, datagram);
+            }
+        }
+    }
+    let mut endpoint = endpoint();
+    for last in others {
+        let mut other = endpoint_at(last);
+        let peer = endpoint
+            .peer(Instant::ZERO, target(last))
+            .expect("there is room");
+        for _ in 0..2 {
+            pass(&mut endpoint, &mut other);
+            pass(&mut other, &mut endpoint);
+        }
+        assert!(endpoint.is_connected(peer));
+    }
+    endpoint
+}
+
+/// A hop from node 2, written by hand. `others` are nodes with their generations.
+fn forged(serial: u8, limit: u8, others: &[(u8, u8)], payload: &[u8]) -> Bytes {
+    let process = |last| [0, 10, 0, 0, last, 0x8a, 0x3e];
+    let count = u8::try_from(others.len()).expect("few");
+    let mut bytes = process(2).to_vec();
+    // Generation, serial, floor, command 200, limit, 500 ms of silence.
+    bytes.extend([7, serial, serial, 0xc8, 1, limit, 0xf4, 3, count]);
+    for (last, generation) in others {
+        bytes.extend(process(*last));
+        bytes.extend([1, *generation]);
+    }
+    bytes.extend(payload);
+    bytes.into()
+}
+
+/// Returns the hops that an errand sends at once.
+fn served(errand: Errand) -> Vec<(Target, Bytes)> {
+    let node = Catch::default();
+    errand.serve(&node).now_or_never();
+    node.caught()
+}
+
+#[test]
+fn a_hop_is_passed_on_with_these_bytes() {
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted(2..5));
+    let errand = relays.receive(&mut endpoint, &forged(9, 1, &[(3, 7), (4, 7)], b"news"));
+    let generation = Some(Generation(7));
+    let to = Target {
+        generation,
+        ..target(3)
+    };
+    assert_eq!(
+        served(errand.unwrap()),
+        [(to, forged(9, 1, &[(4, 7)], b"news"))]
+    );
+    assert_eq!(handled(&mut endpoint), 1);
+}
+
+#[test]
+fn a_node_that_is_named_often_is_sent_a_hop_once() {
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted(2..4));
+    let errand = relays.receive(&mut endpoint, &forged(9, 100, &[(3, 7); 100], b""));
+    assert_eq!(served(errand.unwrap()).len(), 1);
+}
+
+#[test]
+fn a_hop_cannot_make_a_node_believe_in_another_process() {
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted(2..4));
+    let errand = relays.receive(&mut endpoint, &forged(9, 1, &[(3, 8)], b""));
+    assert_eq!(served(errand.unwrap()), []);
+}
+
+#[test]
+fn handlers_never_see_a_stranger_as_the_sender() {
+    let (mut relays, mut endpoint) = (Relays::default(), endpoint());
+    // The serial 0 marks an unreliable message.
+    for serial in [0, 9] {
+        assert!(
+            relays
+                .receive(&mut endpoint, &forged(serial, 1, &[], b""))
+                .is_some()
+        );
+        assert!(endpoint.poll_event().is_none(), "serial {serial}");
+    }
+}
+
+#[test]
+fn handlers_never_see_more_bytes_than_the_node_accepts() {
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted([2]));
+    let payload = vec![0; endpoint.messages().config().message_bytes_max + 1];
+    let errand = relays.receive(&mut endpoint, &forged(9, 1, &[], &payload));
+    let answer = errand.unwrap().serve(&Catch::default()).now_or_never();
+    assert_eq!(answer.unwrap(), [1, 4].as_slice());
+    assert_eq!(handled(&mut endpoint), 0);
+}
+
+#[test]
+fn a_large_payload_is_not_copied_for_all_at_once() {
+    const PAYLOAD: usize = 4 << 20;
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted(2..35));
+    let others = Vec::from_iter((3..35).map(|last| (last, 7)));
+    let errand = relays.receive(&mut endpoint, &forged(9, 100, &others, &vec![0; PAYLOAD]));
+    let counted = relays.stats().bytes;
+    assert_eq!(
+        counted,
+        ERRAND_BYTES + 32 * TARGET_BYTES + PAYLOAD + HOPS_BYTES_MAX
+    );
+    assert_eq!(served(errand.unwrap()).len(), HOPS_BYTES_MAX / PAYLOAD);
+    assert_eq!(relays.stats().bytes, 0);
+}
+
+#[test]
+fn errands_are_bounded_for_this_node_and_for_others() {
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted(2..4));
+    let payload = Bytes::from(vec![0; (1 << 20) - ERRAND_BYTES]);
+    let mut begin = || {
+        let message = (COMMAND, payload.clone());
+        relays.begin(&mut endpoint, &[target(3)], 1, message, Some(TIMEOUT))
+    };
+    let mut errands = Vec::from_iter((0..ERRANDS_BYTES_MAX >> 20).map(|_| begin().unwrap()));
+    assert_eq!(begin().err(), Some(SendError::QueueFull.into()));
+
+    let errand = relays.receive(&mut endpoint, &forged(9, 1, &[(3, 7)], b""));
+    let answer = errand.unwrap().serve(&Catch::default()).now_or_never();
+    assert_eq!(
+        answer.unwrap(),
+        [2, 1, 0].as_slice(),
+        "it takes the message, but does not pass it on"
+    );
+
+    errands.pop();
+    let errand = relays.receive(&mut endpoint, &forged(10, 1, &[(3, 7)], b""));
+    assert_eq!(served(errand.unwrap()).len(), 1);
 }

@@ -4,7 +4,11 @@ use std::{collections::BTreeMap, future::poll_fn, net::SocketAddr, task::Poll, t
 
 use bytes::Bytes;
 use futures_util::{FutureExt, future::BoxFuture};
-use hobnob_endpoint::{messaging::CallKind, wire::StreamId};
+use hobnob_endpoint::{
+    CallError,
+    messaging::{CallKind, SendError as Refused},
+    wire::StreamId,
+};
 
 use super::{
     Target,
@@ -82,6 +86,8 @@ impl SendMany {
     /// after a tenth of the timeout (0.2 to 1 second, but at least two round trips), and other nodes take over its
     /// part. This node itself tries the nodes that no relay could reach, until the timeout.
     ///
+    /// If this node is in too many trees already (16,384 at most, or 256 MiB of memory), it sends to each node itself.
+    ///
     /// An address stands for the process that is known there when the call begins. Handlers see this node as
     /// the [sender](crate::Context::sender).
     ///
@@ -148,13 +154,17 @@ impl SendMany {
     async fn relay(self, payload: Bytes) -> Report {
         let (mesh, timeout) = (&self.message.mesh, self.message.timeout);
         let targets: Vec<_> = self.to.each().iter().map(|to| to.0).collect();
-        let message = (self.message.command, payload);
+        let message = (self.message.command, payload.clone());
         let errand = mesh.inner.change(|core, _| {
             let (relays, endpoint) = (&mut core.relays, &mut core.endpoint);
             relays.begin(endpoint, &targets, self.limit, message, Some(timeout))
         });
         let errand = match errand {
             Ok(errand) => errand,
+            // There is no room for another tree. Ordinary sends wait for room.
+            Err(CallError::Refused(Refused::QueueFull)) => {
+                return self.send_to_each(&payload).await;
+            }
             Err(error) => return self.to.all(&error.into()),
         };
         let node = Relaying {

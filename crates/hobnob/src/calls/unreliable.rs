@@ -181,7 +181,7 @@ impl UsendMany {
     /// Each node gets the message from one other node, at most once. If a datagram is lost, or a relaying node is gone,
     /// the nodes behind it in the tree do not get the message: nothing is repeated or taken over. The report says for
     /// which nodes the message was passed on, not which nodes it reached. It does not wait for sessions: where there is
-    /// none, the message goes as soon as there is one.
+    /// none, the message goes as soon as there is one. A node that does not know this node yet does not handle it.
     ///
     /// The addresses of the nodes to serve travel in the same datagram of 1,200 bytes, with up to 19 bytes each (31
     /// with IPv6). The longer the message, the fewer nodes a relay serves, and the more of them this node serves

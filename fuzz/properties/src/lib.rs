@@ -10,12 +10,14 @@
 mod capsule;
 mod frames;
 mod operations;
+mod relay;
 pub mod seeds;
 mod session;
 
 pub use capsule::{capsule, capsule_json};
 pub use frames::frames;
 pub use operations::{operations, show_operations};
+pub use relay::relay;
 pub use session::session;
 
 /// A property's name and the property.
@@ -27,5 +29,6 @@ pub const PROPERTIES: &[Property] = &[
     ("capsule_json", capsule_json),
     ("frames", frames),
     ("operations", operations),
+    ("relay", relay),
     ("session", session),
 ];

@@ -13,6 +13,7 @@ pub fn all() -> Vec<(&'static str, Vec<Seed>)> {
         ("capsule_json", capsule_json()),
         ("frames", crate::frames::seeds::seeds()),
         ("operations", crate::operations::seeds()),
+        ("relay", crate::relay::seeds()),
         ("session", crate::session::seeds()),
     ]
 }

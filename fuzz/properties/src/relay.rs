@@ -1,0 +1,135 @@
+//! The hops of relayed messages, at a node that knows one other node.
+
+use std::{
+    future::pending,
+    net::SocketAddr,
+    pin::pin,
+    sync::atomic::{AtomicUsize, Ordering},
+    task::{Context, Waker},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use hobnob_endpoint::{
+    Endpoint, EndpointConfig, Event, Target,
+    gossip::Metadata,
+    wire::{Command, Generation, Instant, Path},
+};
+use hobnob_sim::relay::{DeliveryError, Node, Relays};
+
+use crate::seeds::Seed;
+
+const NOW: Instant = Instant::ZERO;
+const GENERATION: Generation = Generation(7);
+const ME: u8 = 1;
+const KNOWN: u8 = 2;
+
+/// Whatever a hop says, handlers see a known sender, and get a reliable message once. The node passes the message on
+/// to known processes only, and to each of them once.
+///
+/// # Panics
+///
+/// If that does not hold for `data`.
+pub fn relay(data: &[u8]) {
+    let (mut relays, mut endpoint) = (Relays::default(), acquainted());
+    let hop = Bytes::copy_from_slice(data);
+    for _ in 0..2 {
+        let Some(errand) = relays.receive(&mut endpoint, &hop) else {
+            return;
+        };
+        let node = Watched::default();
+        let _ = pin!(errand.serve(&node)).poll(&mut Context::from_waker(Waker::noop()));
+        assert!(node.0.into_inner() <= 1, "a node gets one hop");
+    }
+    let mut taken = 0;
+    while let Some(event) = endpoint.poll_event() {
+        if let Event::Relayed {
+            origin,
+            is_reliable,
+            ..
+        } = event
+        {
+            assert!(
+                [addr(ME), addr(KNOWN)].contains(&origin),
+                "the sender is known"
+            );
+            taken += usize::from(is_reliable);
+        }
+    }
+    assert!(taken <= 1, "a reliable message is taken once");
+    assert_eq!(relays.stats().bytes, 0, "errands free their memory");
+}
+
+/// Hops from the known node, with the command 200.
+pub(crate) fn seeds() -> Vec<Seed> {
+    let address = |last| [0, 10, 0, 0, last, 80];
+    let hop = |serial: u8, others: &[u8]| {
+        let count = u8::try_from(others.len()).expect("there are few");
+        let mut bytes = address(KNOWN).to_vec();
+        bytes.extend([7, serial, serial, 0xc8, 1, 4, 0xf4, 3, count]);
+        for last in others {
+            bytes.extend(address(*last).into_iter().chain([1, 7]));
+        }
+        [&bytes[..], b"news"].concat()
+    };
+    vec![
+        ("leaf", hop(9, &[])),
+        ("known-twice-and-others", hop(9, &[KNOWN, 3, ME, KNOWN])),
+        ("unreliable", hop(0, &[KNOWN, 3])),
+    ]
+}
+
+fn addr(last: u8) -> SocketAddr {
+    SocketAddr::from(([10, 0, 0, last], 80))
+}
+
+/// Returns a node that has a session with [`KNOWN`].
+fn acquainted() -> Endpoint {
+    let mut nodes = [ME, KNOWN].map(|last| {
+        let config = EndpointConfig::new(addr(last), GENERATION, Metadata::default());
+        let seed = hobnob_endpoint::seed(last.into());
+        Endpoint::new(config, seed, NOW).expect("the defaults work")
+    });
+    let known = Target {
+        addr: addr(KNOWN),
+        generation: None,
+    };
+    let peer = nodes[0].peer(NOW, known).expect("there is room");
+    let mut buffer = [0; 1_500];
+    for sender in [0, 1, 0, 1] {
+        while let Some(transmit) = nodes[sender].poll_transmit(NOW, &mut buffer, 1) {
+            let (from, to) = (nodes[sender].addr(), transmit.to);
+            for datagram in transmit.datagrams(&buffer) {
+                nodes[1 - sender].handle_datagram(NOW, Path { from, to }, datagram);
+            }
+        }
+    }
+    let [mut me, _] = nodes;
+    assert!(me.is_connected(peer));
+    me.register(Command(200));
+    me
+}
+
+/// Checks and counts the requests of an errand, and never answers.
+#[derive(Default)]
+struct Watched(AtomicUsize);
+
+impl Node for Watched {
+    async fn request(&self, to: Target, _: Bytes) -> Result<Bytes, DeliveryError> {
+        assert_eq!(to.addr, addr(KNOWN), "strangers are not served");
+        assert!(
+            to.generation <= Some(GENERATION),
+            "nor are unknown processes"
+        );
+        self.0.fetch_add(1, Ordering::Relaxed);
+        pending().await
+    }
+
+    fn round_trip(&self, _: Target) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn sleep(&self, _: Duration) {
+        pending::<()>().await;
+    }
+}

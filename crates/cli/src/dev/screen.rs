@@ -53,7 +53,11 @@ impl Screen {
 
     /// Paints the lines that have changed, so that the user can select text in the others.
     pub(super) fn show(&mut self, board: &Board) -> Result<(), Failure> {
-        let size = terminal::size()?;
+        let size = match terminal::size()? {
+            // Serial lines and some pseudo-terminals have no size.
+            (0, _) | (_, 0) => (80, 24),
+            size => size,
+        };
         let lines = lines(board, size.0.into(), size.1.into());
         let mut out = io::stdout().lock();
         for (y, line) in (0..size.1).zip(&lines) {

@@ -21,14 +21,15 @@ struct Terminal {
 }
 
 impl Terminal {
-    fn run(arguments: &[&str]) -> Self {
+    /// The terminal reports the size of `columns` and `rows`.
+    fn run(arguments: &[&str], (columns, rows): (u16, u16)) -> Self {
         let ours = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC)
             .expect("a terminal");
         grantpt(&ours).expect("it is ours");
         unlockpt(&ours).expect("it is ours");
         let size = Winsize {
-            ws_row: 24,
-            ws_col: 80,
+            ws_row: rows,
+            ws_col: columns,
             ws_xpixel: 0,
             ws_ypixel: 0,
         };
@@ -105,7 +106,7 @@ fn output(mut terminal: File) -> Receiver<Vec<u8>> {
 fn cli_dev_does_what_its_keys_say() {
     const UP: &str = "\u{1b}[A";
 
-    let mut terminal = Terminal::run(&["dev", "--nodes=4", "--types=udp"]);
+    let mut terminal = Terminal::run(&["dev", "--nodes=4", "--types=udp"], (80, 24));
     terminal.shows("running");
     terminal.shows("> udp-4");
     terminal.press("k");
@@ -133,4 +134,12 @@ fn cli_dev_does_what_its_keys_say() {
     terminal.shows("udp-5 was started");
     terminal.press("q");
     terminal.shows("of 5 nodes left, 1 killed");
+}
+
+#[test]
+fn cli_dev_draws_at_a_terminal_without_a_size() {
+    let mut terminal = Terminal::run(&["dev", "--nodes=2", "--types=udp"], (0, 0));
+    terminal.shows("> udp-2");
+    terminal.press("q");
+    terminal.shows("of 2 nodes left");
 }

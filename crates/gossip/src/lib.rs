@@ -94,10 +94,10 @@
 //!   [`Refused`](NodeState::Refused) to itself. Both users are told ([`Event::NameConflict`]). The newer node stays a member
 //!   of SWIM: it is probed, it accuses, and it counts in the size of the cluster. So it learns when the older node left or
 //!   failed. Then it takes the name ([`Event::NameFree`]), before nodes that came later.
-//! - *Wrong clocks.* Generations come from clocks, and clocks can be wrong. So for ten probe periods after its first
-//!   contact, a node yields to every holder that answers, whatever the generations. A node that has its name keeps it for
-//!   four probe periods against a seemingly older one, and others show it for eight. That is time enough for the new node
-//!   to yield.
+//! - *Wrong clocks.* Generations come from clocks, and clocks can be wrong. So a node is *new* until it has had a live
+//!   peer for ten probe periods in a row. A new node yields to every holder that answers, whatever the generations. A node
+//!   that has its name keeps it for four probe periods against a seemingly older one, and others show it for eight. That is
+//!   time enough for the new node to yield.
 //! - *Partitions.* If the older node cannot be reached, the newer one has the name on its side. When the network is back, both
 //!   are alive and established: the one with the smaller generation keeps the name.
 //! - *Wrong accusations.* A live node may be declared dead because its answers got lost. It comes back under its next life.

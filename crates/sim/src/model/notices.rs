@@ -236,8 +236,8 @@ impl Model {
     pub(super) fn judge_company(&mut self, by: ProcessId, is_alone: bool) {
         let reported = self.noticed.entry(by).or_default();
         let now = self.now;
-        if let Some(process) = self.processes.get_mut(by).filter(|_| !is_alone) {
-            process.accompanied_at.get_or_insert(now);
+        if let Some(process) = self.processes.get_mut(by) {
+            process.note_company(now, is_alone);
         }
         let was_alone = !std::mem::replace(&mut reported.is_accompanied, !is_alone);
         if was_alone == is_alone {

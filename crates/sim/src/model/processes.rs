@@ -38,7 +38,7 @@ pub(super) struct Process {
     /// Whether another process was at its address at the same time.
     pub(super) had_rival: bool,
     pub(super) stopped_at: Option<Instant>,
-    /// When it first reported that it was not alone.
+    /// Since when it has not been alone. Once the process is established, this time stays.
     pub(super) accompanied_at: Option<Instant>,
     pub(super) claim: Claim,
     pub(super) release: Release,

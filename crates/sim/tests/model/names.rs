@@ -149,7 +149,7 @@ fn a_process_that_shuts_down_is_in_nobodys_way() {
 /// Of two that are new it may be either.
 #[test]
 fn one_that_is_established_does_not_yield_to_a_later_one() {
-    let refused_after = |time: Duration, generation: u64| {
+    let refused = |time: Duration, alone: Option<Duration>, generation: u64| {
         let mut case = Case::new();
         case.introduce(B, "twin");
         case.see(Fact::Company {
@@ -157,6 +157,13 @@ fn one_that_is_established_does_not_yield_to_a_later_one() {
             is_alone: false,
         });
         case.now = case.now + time;
+        if let Some(alone) = alone {
+            case.see(Fact::Company {
+                by: B,
+                is_alone: true,
+            });
+            case.now = case.now + alone;
+        }
         case.start(C, place(C), generation);
         case.introduce(C, "twin");
         let conflict = Naming::Conflict {
@@ -168,6 +175,10 @@ fn one_that_is_established_does_not_yield_to_a_later_one() {
         case.shows(B, true);
         case.broken()
     };
+    let long = Some(ESTABLISHED_AFTER);
+    assert_eq!(refused(ESTABLISHED_AFTER, long, 2), ["older-refused"]);
+    assert_eq!(refused(ESTABLISHED_AFTER / 2, long, 2), [""; 0]);
+    let refused_after = |time, generation| refused(time, None, generation);
     assert_eq!(refused_after(ESTABLISHED_AFTER, 2), ["older-refused"]);
     assert_eq!(refused_after(ESTABLISHED_AFTER, 0), [""; 0]);
     assert_eq!(refused_after(ESTABLISHED_AFTER / 2, 2), [""; 0]);

@@ -82,6 +82,16 @@ impl Process {
         self.is_going() && rank(other) < rank(self)
     }
 
+    /// A process that is alone again before it is established begins anew, because it may have missed namesakes.
+    pub(super) fn note_company(&mut self, now: Instant, is_alone: bool) {
+        if is_alone {
+            self.accompanied_at
+                .take_if(|at| now < *at + ESTABLISHED_AFTER);
+        } else {
+            self.accompanied_at.get_or_insert(now);
+        }
+    }
+
     /// Whether the process always wins against a namesake with a later generation.
     fn is_established(&self, now: Instant) -> bool {
         let accompanied_at = self.accompanied_at;

@@ -24,7 +24,7 @@
 //! ```
 //!
 //! Ranges do not overlap and are in ascending order, and so are the hashes in them. An answer has the number of its
-//! question. `want` asks for items that were announced as `large`, and is answered with `news`.
+//! question. `want` names items that a node lacks, in ascending order of their hashes. It is answered with `news`.
 
 use alloc::{sync::Arc, vec, vec::Vec};
 

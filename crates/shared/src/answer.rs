@@ -49,8 +49,9 @@ impl SharedData {
         let payload = compose(Kind::Buckets, |w| {
             w.u32(number)?;
             w.u64(self.entries.floor.0)?;
-            let mut buckets = self.digest.buckets().iter();
-            buckets.try_for_each(|bucket| w.u64(*bucket))
+            let buckets = (0..=u8::MAX).zip(self.digest.buckets());
+            let mut used = buckets.filter(|(_, hash)| **hash != 0);
+            used.try_for_each(|(bucket, hash)| w.u8(bucket).and_then(|()| w.u64(*hash)))
         });
         self.outbox.push(to, payload);
     }

@@ -102,10 +102,10 @@ impl SharedData {
         let number = r.u32("shared number")?;
         self.read_floor(r)?;
         let mut theirs = [0; BUCKETS];
-        for bucket in &mut theirs {
-            *bucket = r.u64("shared bucket")?;
+        while !r.is_empty() {
+            let bucket = r.u8("shared bucket")?;
+            theirs[usize::from(bucket)] = r.u64("shared bucket hash")?;
         }
-        r.finish("shared buckets")?;
         let mine = self.digest.buckets().iter();
         let both = mine.zip(theirs).zip(0u8..=u8::MAX);
         // If the peer has nothing in a part, there is nothing to get.

@@ -3,7 +3,7 @@
 //! ```text
 //! items   (0): number u32 | part u8 | floor u64 | item …
 //! root    (1): number u32 | flags u8 (1: asks back) | floor u64 | hash u64
-//! buckets (2): number u32 | floor u64 | 256 hashes u64
+//! buckets (2): number u32 | floor u64 | (bucket u8, hash u64) …, without the empty buckets
 //! summary (3): number u32 | range …
 //!              range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
 //! done    (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64

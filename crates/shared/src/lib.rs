@@ -45,7 +45,7 @@
 //!    │ ◄──────────────────────────────────── done │
 //!    │
 //!    │ root ───────────────────────────────────► differs             comparing, at worst
-//!    │ differ ◄────────────────────── 256 hashes │
+//!    │ differ ◄──────────────── up to 256 hashes │
 //!    │ hashes of items in those that differ ───► lacks some of them
 //!    │ merge ◄────────────────────── items, done │
 //!    │ … until all parts are compared            └ asks back

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use hobnob::{Incompatibility, Node, Why};
 use serde::{Deserialize, Serialize};
@@ -470,14 +470,10 @@ fn values(node: &Node) -> BTreeMap<String, serde_json::Value> {
 }
 
 pub(crate) fn unix_time() -> Duration {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default()
+    UNIX_EPOCH.elapsed().unwrap_or_default()
 }
 
 /// Returns a text of a node, or `None` if it is not set.
 pub(crate) fn set(text: &str) -> Option<String> {
-    Some(text)
-        .filter(|text| !text.is_empty())
-        .map(str::to_owned)
+    (!text.is_empty()).then(|| text.to_owned())
 }

@@ -97,7 +97,14 @@ fn receivers<D>(state: &AdminState, body: &SendBody<D>) -> Result<Vec<SocketAddr
         }
         Some(node_type) => {
             let nodes = state.mesh.nodes_by_type(node_type).online();
+            if nodes.is_empty() {
+                let error = format!("no other node of type {node_type:?} is online");
+                return Err(AdminError::new(StatusCode::NOT_FOUND, "no_nodes", error));
+            }
             nodes.iter().map(|node| node.address()).collect()
+        }
+        None if body.to.is_empty() => {
+            return Err(AdminError::bad_request("needs a receiver: to or to_type"));
         }
         None => {
             let to = body.to.iter().map(|to| address(&state.mesh, to));
@@ -110,15 +117,7 @@ fn receivers<D>(state: &AdminState, body: &SendBody<D>) -> Result<Vec<SocketAddr
             nodes.len()
         )));
     }
-    match (nodes.is_empty(), &body.to_type) {
-        (false, _) => Ok(nodes),
-        (true, None) => Err(AdminError::bad_request("needs a receiver: to or to_type")),
-        (true, Some(node_type)) => Err(AdminError::new(
-            StatusCode::NOT_FOUND,
-            "no_nodes",
-            format!("no other node of type {node_type:?} is online"),
-        )),
-    }
+    Ok(nodes)
 }
 
 fn summary<E: ToString>(report: &Report<E>, kind: fn(&E) -> &'static str) -> SendReport {

@@ -65,11 +65,8 @@ pub(crate) async fn serve(
         open.retain(|(task, _)| !task.is_finished());
         let is_out_of_descriptors = accepted.as_ref().is_err_and(|error| !is_of_client(error));
         if open.len() >= MAX_CONNECTIONS || is_out_of_descriptors {
-            let longest = open
-                .iter()
-                .enumerate()
-                .min_by_key(|(_, (_, progress))| progress.rank());
-            if let Some((index, _)) = longest {
+            let longest = (0..open.len()).min_by_key(|index| open[*index].1.rank());
+            if let Some(index) = longest {
                 open.swap_remove(index).0.abort();
                 closed.fetch_add(1, Ordering::Relaxed);
             }

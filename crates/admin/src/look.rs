@@ -27,14 +27,11 @@ const PATIENCE: Duration = Duration::from_millis(800);
 impl Hub {
     /// Asks all nodes, and sends the result to all pages.
     pub(crate) async fn look(self: Arc<Self>) {
-        let (gone, present): (Vec<_>, Vec<_>) = self
-            .mesh
-            .nodes()
-            .into_iter()
-            .partition(|node| node.state().is_gone());
-        let failed = gone.iter().filter(|it| it.state() == NodeState::Failed);
+        let nodes = self.mesh.nodes();
+        let failed = nodes.iter().filter(|it| it.state() == NodeState::Failed);
         let failed: Vec<_> = failed.map(Node::address).collect();
-        let others: Vec<_> = present.iter().map(Node::address).collect();
+        let present = nodes.iter().filter(|it| !it.state().is_gone());
+        let others: Vec<_> = present.map(Node::address).collect();
         let is_first = self.memory().view.is_none();
         let history = match is_first {
             true => self.history(&others).await,

@@ -97,14 +97,11 @@ pub(crate) fn address(mesh: &Mesh, node: &str) -> Result<SocketAddr, AdminError>
 pub(crate) fn named(mesh: &Mesh, node: &str) -> Result<Node, AdminError> {
     let found = match node.parse::<SocketAddr>() {
         Ok(address) => mesh.node(address),
+        Err(_) if mesh.me().name() == node => Some(mesh.me()),
         Err(_) => {
-            let me = Some(mesh.me()).filter(|me| me.name() == node);
-            me.or_else(|| {
-                let nodes = mesh.nodes().into_iter();
-                // If several nodes have the name, the newest is meant. The others are its earlier processes.
-                let of_name = nodes.filter(|other| other.name() == node);
-                of_name.max_by_key(Node::generation)
-            })
+            // If several nodes have the name, the newest is meant. The others are its earlier processes.
+            let of_name = mesh.nodes().into_iter().filter(|it| it.name() == node);
+            of_name.max_by_key(Node::generation)
         }
     };
     found.ok_or_else(|| {

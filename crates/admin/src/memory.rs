@@ -85,14 +85,12 @@ impl Memory {
     /// 411 for a body of unknown length, 413 for a body over `limit` or the budget, 503 if the budget is used up.
     pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, AdminError> {
         let mut body = request.into_body();
-        match self.read_into_memory(&mut body, limit).await {
-            Ok(whole) => Ok(whole),
-            Err(refusal) => {
-                let rest = async move { while let Some(Ok(_)) = body.frame().await {} };
-                tokio::spawn(timeout(LINGER, rest));
-                Err(refusal)
-            }
+        let whole = self.read_into_memory(&mut body, limit).await;
+        if whole.is_err() {
+            let rest = async move { while let Some(Ok(_)) = body.frame().await {} };
+            tokio::spawn(timeout(LINGER, rest));
         }
+        whole
     }
 
     async fn read_into_memory(&self, body: &mut Body, limit: usize) -> Result<Bytes, AdminError> {

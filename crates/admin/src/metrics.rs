@@ -6,7 +6,7 @@
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
-use hobnob::{Mesh, Metric, MetricKind, MetricValue};
+use hobnob::{Mesh, MetricKind, MetricValue};
 use metrics::{Key, Label};
 use metrics_exporter_prometheus::LabelSet;
 use metrics_exporter_prometheus::formatting::{
@@ -28,7 +28,12 @@ pub fn exposition(mesh: &Mesh) -> String {
     let mut text = String::new();
     for (metric, samples) in mesh.metrics() {
         write_help_line(&mut text, metric.name, None, None, metric.help);
-        write_type_line(&mut text, metric.name, None, None, kind(metric));
+        let kind = match metric.kind {
+            MetricKind::Counter => "counter",
+            MetricKind::Gauge => "gauge",
+            MetricKind::Histogram => "histogram",
+        };
+        write_type_line(&mut text, metric.name, None, None, kind);
         for sample in samples {
             let labels = metric.labels.iter().zip(sample.labels);
             let labels: Vec<_> = labels.map(|(key, it)| Label::new(*key, it)).collect();
@@ -56,12 +61,4 @@ pub fn exposition(mesh: &Mesh) -> String {
         }
     }
     text
-}
-
-const fn kind(metric: &Metric) -> &'static str {
-    match metric.kind {
-        MetricKind::Counter => "counter",
-        MetricKind::Gauge => "gauge",
-        MetricKind::Histogram => "histogram",
-    }
 }

@@ -214,10 +214,7 @@ impl Hub {
     pub(crate) async fn inside(&self) -> Inside {
         let is_known = |earlier: &(Instant, _)| earlier.0.elapsed() < RATE_WINDOW_MAX;
         let before = self.memory().earlier.commands.take().filter(is_known);
-        let (at, before) = match before {
-            Some(before) => before,
-            None => (Instant::now(), self.mesh.commands()),
-        };
+        let (at, before) = before.unwrap_or_else(|| (Instant::now(), self.mesh.commands()));
         sleep(RATE_WINDOW.saturating_sub(at.elapsed())).await;
         let now = self.mesh.commands();
         let lasted = at.elapsed().as_secs_f64();

@@ -106,7 +106,12 @@ impl Metadata {
         }
         check_text("app", &fields.app, APP_BYTES_MAX)?;
         check_text("app version", &fields.app_version, APP_VERSION_BYTES_MAX)?;
-        check_range(&fields.compatible_with)?;
+        let range = &fields.compatible_with;
+        check_text("compatible with", range, COMPATIBLE_WITH_BYTES_MAX)?;
+        if !range.is_empty() && range.parse::<AppVersions>().is_err() {
+            let value = fields.compatible_with;
+            return Err(MetadataError::NoRange { value });
+        }
         Ok(Self(fields))
     }
 
@@ -160,7 +165,15 @@ impl Metadata {
     }
 
     pub(crate) fn encode(&self, writer: &mut Writer<'_>) -> Result<(), Full> {
-        for text in texts(&self.0) {
+        for text in [
+            self.node_type(),
+            self.role(),
+            self.name(),
+            self.endpoint().unwrap_or_default(),
+            self.app(),
+            self.app_version(),
+            self.compatible_with(),
+        ] {
             writer.bytes(text.as_bytes())?;
         }
         Ok(())
@@ -195,29 +208,6 @@ fn check_text(field: &'static str, value: &str, limit: usize) -> Result<(), Meta
         });
     }
     Ok(())
-}
-
-fn check_range(text: &str) -> Result<(), MetadataError> {
-    check_text("compatible with", text, COMPATIBLE_WITH_BYTES_MAX)?;
-    if text.is_empty() || text.parse::<AppVersions>().is_ok() {
-        return Ok(());
-    }
-    Err(MetadataError::NoRange {
-        value: text.to_string(),
-    })
-}
-
-/// The texts in the order in which they are encoded.
-fn texts(fields: &MetadataFields) -> [&str; 7] {
-    [
-        &fields.node_type,
-        &fields.role,
-        &fields.name,
-        fields.endpoint.as_deref().unwrap_or_default(),
-        &fields.app,
-        &fields.app_version,
-        &fields.compatible_with,
-    ]
 }
 
 fn take_text(reader: &mut Reader<'_>, field: &'static str) -> Result<String, DecodeError> {

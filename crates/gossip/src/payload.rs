@@ -276,10 +276,8 @@ impl Item {
 impl Digest {
     /// The entry of `addr`.
     pub(crate) fn entry(&self, addr: SocketAddr) -> Option<&DigestEntry> {
-        self.entries
-            .binary_search_by_key(&addr, |entry| entry.life.addr)
-            .ok()
-            .and_then(|index| self.entries.get(index))
+        let index = self.entries.binary_search_by_key(&addr, |it| it.life.addr);
+        self.entries.get(index.ok()?)
     }
 
     fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {

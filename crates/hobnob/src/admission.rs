@@ -60,13 +60,9 @@ pub(crate) struct Flags {
 impl Flags {
     const fn state(self) -> DeclaredState {
         match self {
-            Self {
-                is_offline: true, ..
-            } => DeclaredState::Offline,
-            Self {
-                is_ready: false, ..
-            } => DeclaredState::Starting,
-            Self { is_taken: true, .. } => DeclaredState::Taken,
+            _ if self.is_offline => DeclaredState::Offline,
+            _ if !self.is_ready => DeclaredState::Starting,
+            _ if self.is_taken => DeclaredState::Taken,
             _ => DeclaredState::Online,
         }
     }

@@ -1,10 +1,6 @@
 //! The environment of a node: the operating system, or a simulated machine.
 
-use std::{
-    io,
-    net::SocketAddr,
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::{io, net::SocketAddr, time::UNIX_EPOCH};
 
 use hobnob_endpoint::{self as endpoint, wire::Generation};
 use rand::{TryRng, rngs::SysRng};
@@ -32,10 +28,9 @@ pub(crate) struct Ground {
 impl Ground {
     /// Sets up a node on the operating system: a socket bound to `bind`, the system's clock and its random numbers.
     pub(crate) fn system(bind: SocketAddr) -> Result<Self, StartError> {
-        let socket = UdpSocket::bind(bind).map_err(|source| bind_error(bind, source))?;
-        let bound = socket
-            .local_addr()
-            .map_err(|source| bind_error(bind, source))?;
+        let not_bound = |source| bind_error(bind, source);
+        let socket = UdpSocket::bind(bind).map_err(not_bound)?;
+        let bound = socket.local_addr().map_err(not_bound)?;
         let mut seed = [0; 32];
         SysRng
             .try_fill_bytes(&mut seed)
@@ -76,8 +71,6 @@ fn bind_error(addr: SocketAddr, source: io::Error) -> StartError {
 /// Returns the microseconds since 1970. They are higher than every earlier generation, unless the clock was set back.
 /// In that case, the first node that remembers a higher generation says so, and the generation is raised above it.
 fn generation() -> Generation {
-    let since_1970 = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
+    let since_1970 = UNIX_EPOCH.elapsed().unwrap_or_default();
     Generation(u64::try_from(since_1970.as_micros()).unwrap_or(u64::MAX))
 }

@@ -51,14 +51,13 @@ impl Keys {
                 ("identity_file", &sources.identity_file),
                 ("members_file", &sources.members_file),
             ];
-            let mut needless = needless.into_iter();
-            return match needless.find_map(|(field, path)| Some((field, path.as_ref()?))) {
-                Some((field, path)) => {
+            for (field, path) in needless {
+                if let Some(path) = path {
                     let reason = "it needs a sealed cluster: give a key file too";
-                    Err(StartError::config(field, &path.display(), reason))
+                    return Err(StartError::config(field, &path.display(), reason));
                 }
-                None => Ok(None),
-            };
+            }
+            return Ok(None);
         }
         let identity = match &sources.identity_file {
             Some(path) => read("identity_file", path)?,

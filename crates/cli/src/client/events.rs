@@ -32,10 +32,9 @@ fn is_wanted(args: &EventsArgs, event: &EventLine) -> bool {
         let member = event.member.as_ref();
         member.is_some_and(|member| member.node_type == *node_type)
     });
-    if event.event == EventKind::Lagged {
-        return true;
-    }
-    is_of_type && (args.only.is_empty() || args.only.contains(&event.event))
+    let is_of_kind = args.only.is_empty() || args.only.contains(&event.event);
+    // Missed events might have been wanted ones.
+    event.event == EventKind::Lagged || is_of_type && is_of_kind
 }
 
 /// Returns the time of day in UTC for a number of seconds since 1970.

@@ -26,7 +26,9 @@ fn escaped(text: &str) -> String {
 
 fn told(answer: &WhyBody) -> String {
     let (who, state) = (named(answer.name.as_deref(), answer.address), &answer.state);
-    let mut lines = vec![format!("{who} {} {state}", verb(state))];
+    let has_gone = matches!(state.as_str(), "left" | "failed");
+    let verb = if has_gone { "has" } else { "is" };
+    let mut lines = vec![format!("{who} {verb} {state}")];
     lines.extend(answer.refusal.clone());
     match &answer.why {
         Some(why) => lines.extend(reasons(why)),
@@ -34,14 +36,6 @@ fn told(answer: &WhyBody) -> String {
         None => {}
     }
     lines.join("\n")
-}
-
-/// Returns the verb before a state: a node "is" online, but "has" left or failed.
-fn verb(state: &str) -> &'static str {
-    match state {
-        "left" | "failed" => "has",
-        _ => "is",
-    }
 }
 
 fn reasons(why: &Reasons) -> Vec<String> {

@@ -103,10 +103,8 @@ pub(super) fn word(text: &str) -> Result<String, String> {
 /// Parses a key with a text, or with any other value in JSON.
 pub(super) fn key_and_value(text: &str) -> Result<(String, Value), String> {
     let (key, value) = text.split_once('=').unwrap_or_default();
-    let (key, json) = match key.strip_suffix(':') {
-        Some(key) => (key, true),
-        None => (key, false),
-    };
+    let json = key.ends_with(':');
+    let key = key.strip_suffix(':').unwrap_or(key);
     if key.is_empty() {
         return Err(format!(
             "{text:?} is not a KEY=VALUE such as zone=eu-1 or, with a value in JSON, guests:=12"

@@ -71,16 +71,6 @@ pub(super) enum Phase {
     Leaving,
 }
 
-impl Phase {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Starting => "starting",
-            Self::Running => "running",
-            Self::Leaving => "leaving",
-        }
-    }
-}
-
 /// A node's row of the table.
 #[derive(Debug, Default)]
 pub(super) struct Row {
@@ -280,8 +270,7 @@ impl Board {
     pub(super) fn rate(&self) -> f64 {
         let recent = self.answered.iter();
         let recent = recent.filter(|(at, _)| at.elapsed() < RATE_SPAN);
-        let count = u32::try_from(recent.count()).unwrap_or(u32::MAX);
-        f64::from(count) / RATE_SPAN.as_secs_f64()
+        recent.count() as f64 / RATE_SPAN.as_secs_f64()
     }
 
     fn round(&mut self, round: Round) {

@@ -137,9 +137,7 @@ impl NodeProcess {
 
 /// Ends all nodes that still run. They are first asked to leave, all at once.
 pub(super) async fn end_all(mut nodes: Vec<NodeProcess>) {
-    for node in &mut nodes {
-        node.ask_to_leave();
-    }
+    nodes.iter_mut().for_each(NodeProcess::ask_to_leave);
     let polite = async {
         for node in &mut nodes {
             // Where the exit status matters, it was reported before.

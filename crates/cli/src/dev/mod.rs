@@ -182,20 +182,13 @@ async fn exchange(
             break;
         }
         match stage.board.wish.take() {
-            Some(Wish::Add) => {
-                if let Some(node) = add(run, nodes, stage).await? {
-                    traffic.add(node.contact.clone());
-                    nodes.push(node);
-                }
-            }
+            Some(Wish::Add) => add(run, nodes, stage, &traffic).await?,
             Some(wish) => fulfil(wish, nodes, &mut stage.board),
             None => {}
         }
     }
-    match stage.during(traffic.stop()).await? {
-        Some(()) => Ok(()),
-        None => Err(stopped_again(nodes)),
-    }
+    let stopped = stage.during(traffic.stop()).await?;
+    stopped.ok_or_else(|| stopped_again(nodes))
 }
 
 /// Kills all nodes, because the user does not want to wait until they have left.
@@ -230,17 +223,18 @@ fn fulfil(wish: Wish, nodes: &mut [NodeProcess], board: &mut Board) {
     }
 }
 
-/// Starts one more node and shows it. Returns `None` if it does not start.
+/// Starts one more node and shows it. If it does not start, a note says why.
 async fn add(
     run: &Run<'_>,
-    nodes: &mut [NodeProcess],
+    nodes: &mut Vec<NodeProcess>,
     stage: &mut Stage,
-) -> Result<Option<NodeProcess>, Failure> {
+    traffic: &Traffic,
+) -> Result<(), Failure> {
     let node = match stage.during(run.start_next(nodes)).await? {
         None => return Err(stopped_again(nodes)),
         Some(Err(Failure::Usage(reason) | Failure::Runtime(reason))) => {
             stage.board.note(reason);
-            return Ok(None);
+            return Ok(());
         }
         Some(started) => started?,
     };
@@ -251,7 +245,9 @@ async fn add(
     "online".clone_into(&mut row.state);
     board.chosen = board.rows.len();
     board.rows.push(row);
-    Ok(Some(node))
+    traffic.add(node.contact.clone());
+    nodes.push(node);
+    Ok(())
 }
 
 /// Lets the nodes leave, the observer last. If the user stops this too, all nodes are killed at once.
@@ -290,10 +286,9 @@ async fn leave(nodes: &mut [NodeProcess], stage: &mut Stage) -> Result<(), Failu
 /// Forwards the observer's events until it leaves.
 async fn observe(mut lines: Lines, updates: mpsc::Sender<Update>) {
     while let Ok(Some(line)) = lines.next().await {
-        let Ok(event) = serde_json::from_str(&line) else {
-            continue;
-        };
-        if updates.send(Update::Event(event)).await.is_err() {
+        if let Ok(event) = serde_json::from_str(&line)
+            && updates.send(Update::Event(event)).await.is_err()
+        {
             return;
         }
     }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::{panic, thread};
 
 use crossterm::cursor::{Hide, MoveTo, Show};
-use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use crossterm::event::{self, Event, KeyCode, KeyModifiers};
 use crossterm::style::{Color, Print, Stylize};
 use crossterm::terminal::{self, Clear, ClearType, DisableLineWrap, EnableLineWrap};
 use crossterm::{execute, queue};
@@ -86,17 +86,9 @@ fn restore() {
 }
 
 fn meaning(event: &Event) -> Option<Update> {
-    let Event::Key(KeyEvent {
-        code,
-        modifiers,
-        kind: KeyEventKind::Press,
-        ..
-    }) = event
-    else {
-        return None;
-    };
-    let is_control = modifiers.contains(KeyModifiers::CONTROL);
-    Some(match code {
+    let key = event.as_key_press_event()?;
+    let is_control = key.modifiers.contains(KeyModifiers::CONTROL);
+    Some(match key.code {
         KeyCode::Char('c') if is_control => Update::Stop,
         KeyCode::Char('q') | KeyCode::Esc => Update::Stop,
         KeyCode::Char('k') => Update::Wish(Wish::Kill),
@@ -182,15 +174,14 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
 }
 
 fn footer(board: &Board) -> [String; 3] {
-    let keys = match board.phase {
-        Phase::Leaving => "Ctrl-C: kill them at once",
-        Phase::Starting | Phase::Running => {
-            "↑↓ choose · k kill · s stop for 5 s · t tell to leave · + add · q end"
-        }
+    const KEYS: &str = "↑↓ choose · k kill · s stop for 5 s · t tell to leave · + add · q end";
+    let (phase, keys) = match board.phase {
+        Phase::Starting => ("starting", KEYS),
+        Phase::Running => ("running", KEYS),
+        Phase::Leaving => ("leaving", "Ctrl-C: kill them at once"),
     };
     let talk = format!(
-        " {} · {:.0} requests/s · {}",
-        board.phase.name(),
+        " {phase} · {:.0} requests/s · {}",
         board.rate(),
         board.echo_summary()
     );

@@ -24,10 +24,8 @@ impl Detector {
     fn first(&self) -> Option<(Instant, usize)> {
         let matters = [self.round.probe.is_some(), true, self.has_news];
         let timers = self.timers.iter().zip(matters).enumerate();
-        let at = |timer: &Option<PendingTimer>| timer.as_ref().map(|(at, _)| *at);
-        let all = timers.filter_map(|(place, (timer, matters))| {
-            at(timer).filter(|_| matters).map(|at| (at, place))
-        });
+        let timers = timers.filter(|(_, (_, matters))| *matters);
+        let all = timers.filter_map(|(place, (timer, _))| Some((timer.as_ref()?.0, place)));
         all.min()
     }
 

@@ -316,11 +316,10 @@ impl Directory {
 
     /// Removes the entry of a gone life.
     pub(crate) fn forget(&mut self, life: Life) {
-        let over = |entry: &&Entry| !entry.is_live() && entry.life == life;
-        if self.get(life.addr).filter(over).is_none() {
-            return;
-        }
-        if let Some(entry) = self.entries.remove(&life.addr) {
+        let is_over = |entry: &Entry| !entry.is_live() && entry.life == life;
+        if self.get(life.addr).is_some_and(is_over)
+            && let Some(entry) = self.entries.remove(&life.addr)
+        {
             if let Some(since) = entry.gone_since {
                 self.gone.remove(&(since, life.addr));
             }

@@ -44,8 +44,7 @@ impl Directory {
 
     fn report_change(&mut self, old: Option<Arc<Node>>, new: Arc<Node>) {
         let Some(old) = old else {
-            self.report(Event::NodeUp(new));
-            return;
+            return self.report(Event::NodeUp(new));
         };
         let (from, to) = (old.state, new.state);
         match (from.is_gone(), to) {

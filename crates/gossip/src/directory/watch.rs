@@ -129,12 +129,10 @@ impl Directory {
 
     /// Plans to ask for the record of `addr` at `at`, if it is missing. Returns whether it is.
     pub(super) fn ask_if_lacking(&mut self, addr: SocketAddr, at: Instant) -> bool {
-        let Some(entry) = self.entries.get_mut(&addr) else {
+        let entry = self.entries.get_mut(&addr);
+        let Some(entry) = entry.filter(|entry| entry.lacks_record()) else {
             return false;
         };
-        if !entry.lacks_record() {
-            return false;
-        }
         if entry.ask_at.is_none() {
             entry.ask_at = Some(at);
             self.watches.insert((at, addr));

@@ -108,10 +108,7 @@ impl Gossip {
             // The goodbye of a process ends all its lives. The directory must have it before SWIM reports the node as
             // down, or that would count as a failure. Only a process that is new to this node must be known to SWIM
             // first.
-            let mut is_taken = false;
-            if same_process.is_some() {
-                is_taken = self.directory.set_record(now, record.clone());
-            }
+            let is_taken = same_process.is_some() && self.directory.set_record(now, record.clone());
             let later = same_process.filter(|known| known.is_newer_than(life));
             self.detector.down(now, later.unwrap_or(life), false);
             self.handle_notes(now);

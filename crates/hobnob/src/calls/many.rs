@@ -40,9 +40,8 @@ impl<E> Report<E> {
 
     /// Returns the nodes whose delivery failed, and why.
     pub fn failures(&self) -> impl Iterator<Item = (SocketAddr, &E)> {
-        self.results
-            .iter()
-            .filter_map(|(addr, result)| result.as_ref().err().map(|error| (*addr, error)))
+        self.iter()
+            .filter_map(|(addr, result)| Some((addr, result.err()?)))
     }
 
     /// Returns whether all deliveries succeeded.

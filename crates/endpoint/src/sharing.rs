@@ -12,7 +12,7 @@ use hobnob_gossip::{self as gossip, DeclaredState, Identity};
 use hobnob_messaging::{Call, CallKind, Token, limits::ASIDE_BYTES_PEER_MAX};
 use hobnob_shared::{
     Process, SharedData, Standing, Transmit,
-    limits::{PAYLOAD_BYTES_MAX, UNFINISHED_BYTES_PEER_MAX},
+    limits::{PAYLOAD_BYTES_MAX, UNFINISHED_BYTES_PEER_MAX, WANT_PATIENCE},
 };
 use hobnob_wire::{Command, Generation, Instant, Peer, limits::INNER_BYTES_MIN};
 
@@ -20,7 +20,7 @@ use crate::{calling::Target, endpoint::Endpoint};
 
 /// How long a payload may take. If it does not arrive in time, a later comparison with any reachable member finds the
 /// difference.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = WANT_PATIENCE;
 
 const _: () = assert!(
     PAYLOAD_BYTES_MAX <= INNER_BYTES_MIN,

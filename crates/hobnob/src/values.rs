@@ -41,7 +41,8 @@ impl Mesh {
     /// Sets a value of this node that every other node can read, and replaces an earlier one. It may be anything that a
     /// [`Capsule`](crate::Capsule) holds: a number, a text, bytes, a list, a map … The value is visible on this node
     /// when the call returns. The other nodes mostly see it within half a second, and each of them then gets a
-    /// [`ValuesChanged`](crate::Event::ValuesChanged).
+    /// [`ValuesChanged`](crate::Event::ValuesChanged). A node behind a slow path may skip some changes, and then gets
+    /// the latest values.
     ///
     /// ```
     /// use hobnob::{Capsule, Mesh, capsule::Map};

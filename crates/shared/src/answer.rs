@@ -12,7 +12,7 @@ use crate::{
     data::SharedData,
     digest::{Hashes, Range},
     item::ItemKey,
-    limits::{ANSWER_ITEMS_MAX, ANSWER_PAYLOADS_MAX},
+    limits::{ANSWER_ITEMS_MAX, ANSWER_PAYLOADS_MAX, LARGE_MAX},
 };
 
 /// The items that a peer lacks.
@@ -59,6 +59,7 @@ impl SharedData {
     /// Handles the hashes of the items that a peer has in parts of the hash space.
     pub(crate) fn on_summary(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let number = r.u32("shared number")?;
+        let is_synced = read_flag(r)?;
         let mut missing = Missing::default();
         let mut last = None;
         while !r.is_empty() {
@@ -66,10 +67,27 @@ impl SharedData {
             last = Some(range.last);
             self.compare(range, &mut missing);
         }
+        if is_synced {
+            self.announce_values(from, &mut missing);
+        }
         let (parts, rest) = self.send_missing(from, Some(number), &missing);
         let through = rest.map_or(last.unwrap_or(u64::MAX), |rest| rest.saturating_sub(1));
         self.send_done(from, number, parts, through);
         Ok(())
+    }
+
+    /// Takes values out of an answer, and only announces them. Values change often, so their news may be on its way to
+    /// the peer. A joining peer must get them with the answer, because its copy is complete after that.
+    fn announce_values(&mut self, to: SocketAddr, missing: &mut Missing) {
+        let mut large = Vec::new();
+        missing.items.retain(|(_, key, since)| {
+            let is_announced = matches!(key, ItemKey::Values(_)) && large.len() < 2 * LARGE_MAX;
+            if is_announced && !self.will_tell(to, key) {
+                large.extend(Some(self.large(key)).filter(|(_, version)| version > since));
+            }
+            !is_announced
+        });
+        self.tell_large(&[to], &large);
     }
 
     /// Sends a peer the items that it names, unless it has them in the same state.

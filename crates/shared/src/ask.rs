@@ -2,7 +2,8 @@
 //!
 //! A node asks one peer at a time, and goes through the hash space once, from beginning to end. A part that was
 //! compared is not compared again, even if it is written to meanwhile. At the end this node has all that the peer had
-//! when it was asked.
+//! when it was asked. There is one exception: once this node's copy is complete, the peer only announces values,
+//! and they are fetched like [announced news](crate::wanted).
 
 use alloc::vec::Vec;
 use core::net::SocketAddr;
@@ -55,7 +56,8 @@ struct End {
 /// How a comparison with a peer ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asked {
-    /// This node has all that the peer had. `is_synced` is true if the peer's own copy is complete.
+    /// This node has all that the peer had, except for announced values. `is_synced` is true if the peer's own
+    /// copy is complete.
     All { is_synced: bool },
     /// The peer did not answer in time.
     Silent,
@@ -123,6 +125,7 @@ impl SharedData {
     /// as fit, so the last bucket may be cut.
     fn send_summary(&mut self) {
         let number = self.sync.numbers.next();
+        let is_synced = self.is_synced();
         let Some(ask) = self.sync.ask.as_mut() else {
             return;
         };
@@ -132,6 +135,7 @@ impl SharedData {
         ask.buckets.retain(|bucket| usize::from(*bucket) >= first);
         let payload = compose(Kind::Summary, |w| {
             w.u32(number)?;
+            w.u8(is_synced.into())?;
             for bucket in &ask.buckets {
                 let (first, mut last) = bucket_range(*bucket);
                 let first = first.max(next);

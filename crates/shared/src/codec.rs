@@ -4,7 +4,7 @@
 //! items   (0): number u32 | part u8 | floor u64 | item …
 //! root    (1): number u32 | flags u8 (1: asks back) | floor u64 | hash u64
 //! buckets (2): number u32 | floor u64 | (bucket u8, hash u64) …, without the empty buckets
-//! summary (3): number u32 | range …
+//! summary (3): number u32 | flags u8 (1: the copy is complete) | range …
 //!              range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
 //! done    (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64
 //! offer   (5): number u32
@@ -14,19 +14,22 @@
 //! seen    (9): (process, seconds since it was seen u8) …
 //! news   (10): item …
 //! want   (11): (hash of name u64, hash of the known state u64, or 0) …
+//! own    (12): generation u64 | delta of the sender's values
 //!
-//! item = 6 | process | base varint | version varint | count u8 | count × value
+//! item = 6 | process | delta
 //!      | tag u8 (0 removed, 1 value, 2 share, 3 folded, 4 ephemeral value, 5 ended) | name: length varint, UTF-8
 //!      | 0, 5: time u64, process        1, 4: time u64, process, value: length varint, bytes
 //!      | 2: period u32, process, plus u64, minus u64        3: through u32, plus u64, minus u64
-//! value = key: length varint, UTF-8 | 0 removed, or 1 and length varint, bytes
+//! delta = base varint | version varint | count u8 | count × value
+//! value = key: length varint, UTF-8 | age varint | 0 removed, or 1 and length varint, bytes
 //! process = u8 (4 or 6) | address 4 or 16 bytes | port u16 | generation u64
 //! ```
 //!
 //! Ranges do not overlap and are in ascending order, and so are the hashes in them. An answer has the number of its
 //! question. `want` names items that a node lacks, in ascending order of their hashes. It is answered with `news`.
+//! The age of a value is the version of the delta minus the version at which the value last changed.
 
-use alloc::{sync::Arc, vec, vec::Vec};
+use alloc::{collections::BTreeMap, sync::Arc, vec};
 
 use bytes::Bytes;
 use hobnob_wire::{DecodeError, Full, Generation, Reader, VarInt, Writer};
@@ -60,23 +63,15 @@ pub(crate) enum Kind {
     Seen = 9,
     News = 10,
     Want = 11,
+    Own = 12,
 }
 
 impl Kind {
     pub(crate) fn read(r: &mut Reader<'_>) -> Read<Self> {
+        #[allow(clippy::enum_glob_use, reason = "the list names every kind")]
+        use Kind::*;
         let all = [
-            Self::Items,
-            Self::Root,
-            Self::Buckets,
-            Self::Summary,
-            Self::Done,
-            Self::Offer,
-            Self::Copied,
-            Self::Large,
-            Self::Who,
-            Self::Seen,
-            Self::News,
-            Self::Want,
+            Items, Root, Buckets, Summary, Done, Offer, Copied, Large, Who, Seen, News, Want, Own,
         ];
         r.one_of("shared kind", 0, &all)
     }
@@ -220,33 +215,36 @@ fn hash(value: usize, write: impl FnOnce(&mut Writer<'_>) -> Result<(), Full>) -
 }
 
 impl Delta {
-    fn write(&self, w: &mut Writer<'_>) -> Result<(), Full> {
+    pub(crate) fn write(&self, w: &mut Writer<'_>) -> Result<(), Full> {
         w.varint(VarInt::ZERO.saturating_add(self.base))?;
         w.varint(VarInt::ZERO.saturating_add(self.version))?;
         w.u8(u8::try_from(self.values.len()).unwrap_or(u8::MAX))?;
-        self.values.iter().try_for_each(|(key, value)| {
+        self.values.iter().try_for_each(|(key, (changed, value))| {
             w.bytes(key.as_bytes())?;
+            w.varint(VarInt::ZERO.saturating_add(self.version - changed))?;
             w.u8(u8::from(value.is_some()))?;
             value.as_ref().map_or(Ok(()), |value| w.bytes(value))
         })
     }
 
-    fn read(r: &mut Reader<'_>) -> Read<Self> {
+    pub(crate) fn read(r: &mut Reader<'_>) -> Read<Self> {
         let base = r.varint("values base")?.get();
         let version = r.varint("values version")?.get();
-        let mut values: Vec<(Arc<str>, Option<Bytes>)> = Vec::new();
+        DecodeError::check("values version", version > base)?;
+        let mut values = BTreeMap::new();
         for _ in 0..r.u8("values count")? {
             let key = read_name(r, VALUE_KEY_BYTES_MAX)?;
-            let is_in_order = values.last().is_none_or(|(last, _)| *last < key);
+            let is_in_order = values.keys().next_back().is_none_or(|last| *last < key);
             let is_key = is_in_order && !key.chars().any(char::is_control);
             DecodeError::check("value key", is_key)?;
+            let age = r.varint("value age")?.get();
+            DecodeError::check("value age", age < version - base)?;
             let value = match r.one_of("value tag", 0, &[false, true])? {
                 true => Some(read_value(r, VALUES_BYTES_MAX)?),
                 false => None,
             };
-            values.push((key, value));
+            values.insert(key, (version - age, value));
         }
-        DecodeError::check("values version", version > base)?;
         Ok(Self {
             base,
             version,

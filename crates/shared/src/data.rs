@@ -23,6 +23,7 @@ use crate::{
     news::News,
     node_values::NodeValues,
     outbox::{Outbox, Transmit},
+    owed::Owed,
     presence::Processes,
     stats::Stats,
     sync::Sync,
@@ -65,6 +66,7 @@ pub struct SharedData {
     pub(crate) counters: Counters,
     pub(crate) digest: Digest,
     pub(crate) news: News,
+    pub(crate) owed: Owed,
     pub(crate) wanted: Wanted,
     pub(crate) sync: Sync,
     pub(crate) processes: Processes,
@@ -101,6 +103,7 @@ impl SharedData {
             counters: Counters::default(),
             digest: Digest::new(),
             news: News::default(),
+            owed: Owed::default(),
             wanted: Wanted::default(),
             sync: Sync::new(now),
             processes: Processes::default(),
@@ -341,6 +344,7 @@ impl SharedData {
     pub fn handle_sent(&mut self, now: Instant, to: SocketAddr, bytes: usize, arrived: bool) {
         self.advance(now);
         self.outbox.finished(to, bytes);
+        self.owed.on_sent(self.now, to);
         if !arrived && self.sync.ask.as_ref().is_some_and(|ask| ask.with == to) {
             self.end_ask(Asked::Silent);
         }
@@ -361,6 +365,7 @@ impl SharedData {
         let silent = self.sync.ask.as_ref().map(|ask| ask.until);
         let all = [
             (self.news.due(), TimeoutReason::News),
+            (self.owed.due(), TimeoutReason::News),
             (self.sync.due, TimeoutReason::Sync),
             (silent, TimeoutReason::Sync),
         ];
@@ -387,6 +392,7 @@ impl SharedData {
         if self.news.due().is_some_and(|due| due <= self.now) {
             self.tell_news();
         }
+        self.send_owed();
         self.schedule_sync();
     }
 
@@ -409,7 +415,7 @@ impl SharedData {
             ItemKey::Entry(key) => Item::Entry(key.clone(), self.entries.get(key)?.clone()),
             ItemKey::Share(key) => Item::Share(key.clone(), self.counters.share(key)?),
             ItemKey::Folded(name) => Item::Folded(name.clone(), self.counters.folded(name)?),
-            ItemKey::Values(process) => self.told_values(*process, since)?,
+            ItemKey::Values(process) => Item::Values(*process, self.values_since(*process, since)?),
         })
     }
 }

@@ -3,15 +3,17 @@
 use alloc::collections::BTreeSet;
 use core::net::SocketAddr;
 
-use hobnob_wire::{DecodeError, Instant, Reader};
+use hobnob_wire::{DecodeError, Generation, Instant, Reader};
 
 use crate::{
-    clock::Time,
+    clock::{Process, Time},
     codec::{Kind, Read},
     data::SharedData,
     error::PayloadError,
     item::Item,
     limits::{ANSWER_PAYLOADS_MAX, PAYLOAD_BYTES_MAX},
+    value_set::Delta,
+    wanted::{ANY_VERSION, Large},
 };
 
 impl SharedData {
@@ -51,6 +53,7 @@ impl SharedData {
             Kind::Seen => self.on_seen(&mut r)?,
             Kind::News => self.merge_items(from, &mut r, self.passes_on())?,
             Kind::Want => self.on_want(from, &mut r)?,
+            Kind::Own => self.on_own(from, &mut r)?,
         }
         Ok(())
     }
@@ -69,26 +72,41 @@ impl SharedData {
         Ok(())
     }
 
-    /// Merges the items of a payload. With `passes_on`, those that are new become news of this node.
+    /// Handles a change of the sender's own values.
+    fn on_own(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
+        let generation = Generation(r.u64("shared generation")?);
+        let addr = SocketAddr::new(from.ip(), from.port());
+        let item = Item::Values(Process { addr, generation }, Delta::read(r)?);
+        r.finish("shared own")?;
+        let lacking = self.merge_item(item, self.passes_on());
+        self.ask_for(from, lacking.into_iter().collect());
+        Ok(())
+    }
+
+    /// Merges the items of a payload.
     fn merge_items(&mut self, from: SocketAddr, r: &mut Reader<'_>, passes_on: bool) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
-            let item = Item::decode(r)?;
-            let key = item.key();
-            if let Item::Values(process, delta) = &item
-                && self.has_gap(*process, delta)
-            {
-                lacking.insert((key.hash(), delta.version));
-            }
-            if self.merge(item) {
-                self.stats.items_merged += 1;
-                if passes_on {
-                    self.news.add(key);
-                }
-            }
+            lacking.extend(self.merge_item(Item::decode(r)?, passes_on));
         }
         self.ask_for(from, lacking);
         Ok(())
+    }
+
+    /// Merges an item. With `passes_on` it becomes news of this node, if it is new. If it builds on a change that has
+    /// not arrived, returns what to ask for.
+    fn merge_item(&mut self, item: Item, passes_on: bool) -> Option<Large> {
+        let key = item.key();
+        let has_gap =
+            matches!(&item, Item::Values(process, delta) if self.has_gap(*process, delta));
+        if self.merge(item) {
+            self.stats.items_merged += 1;
+            self.wanted.remove(&key);
+            if passes_on {
+                self.news.add(key.clone());
+            }
+        }
+        has_gap.then(|| (key.hash(), ANY_VERSION))
     }
 
     /// Reads the peer's floor, and forgets what is older. This comes first, so that forgotten items are not compared.

@@ -39,12 +39,12 @@ struct Offer {
 
 impl SharedData {
     /// Lets some of the peers that stay copy the data that they lack. Call it again and again, each time with the peers
-    /// that stay, until it returns `true`. Then one of them has all that this node had at the first of these calls. If
-    /// this node has written since, the next call starts again.
+    /// that stay, until it returns `true`. Then one of them has all entries and counters that this node had at the
+    /// first of these calls. If this node has written since, the next call starts again.
     pub fn hand_on(&mut self, now: Instant, staying: &[SocketAddr]) -> bool {
         self.advance(now);
         // Values of this node are not handed on, because they end with it.
-        if self.entries.is_empty() && self.counters.len() == 0 {
+        if self.has_only_values() {
             return true;
         }
         let leaving = self.sync.leaving.get_or_insert(Leaving {

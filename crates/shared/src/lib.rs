@@ -27,10 +27,13 @@
 //! 2. *News.* The node sends a change at once, and the changes of the next [`NEWS_INTERVAL`] together. If it has at most
 //!    [`DIRECT_PEERS_MAX`] peers, all get them. Otherwise [`NEWS_PEERS`] peers do, and pass on what is new to them. In that
 //!    case a large item is only announced, and a node that lacks it asks for it. So no node gets it twice.
+//!    Values differ in two ways. A change of large values waits [`GATHERED_FOR`] for further changes, and
+//!    [longer](limits::OWED_PAUSE) for a slow peer. If peers pass values on, they announce them again one round later.
 //! 3. *Comparing.* Every [`SYNC_INTERVAL`] a node compares its copy with that of a random peer. First they compare one hash.
 //!    If it differs, they compare one hash for each 256th of the keys, then one for each item in the parts that differ. Then
 //!    they exchange the items. This finds what news missed, and brings everything to a node that joins. The node compares
 //!    again within a second if it has found a difference, has just got its first peer, or meets a peer that was away.
+//!    Once the node's copy is complete, peers only announce values to it, because their news may be on its way.
 //! 4. *Joining.* A copy is [complete](SharedData::is_synced) once the node has asked two peers and one of them, whose own copy
 //!    is complete, has sent everything. In a new cluster no copy is complete, and this takes some seconds.
 //! 5. *Leaving.* A leaving node [hands on](SharedData::hand_on) the data that only it has.
@@ -56,7 +59,8 @@
 //! - Copies that can talk to each other become equal, whatever was lost, repeated, reordered or cut before, and for however
 //!   long.
 //! - A copy that is reported complete has everything that a complete copy had when this node joined, however much is written
-//!   meanwhile. Once a leaving node hears that its data was handed on, a peer that stays has all of it.
+//!   meanwhile. Once a leaving node hears that its data was handed on, a peer that stays has all its entries and
+//!   counters.
 //! - If the later of two writes to a key had seen the earlier one, the later one wins. If not, one of them wins, the same on
 //!   every node. The other one is lost without notice.
 //! - A counter is the sum of what all processes added, also those that are gone, as long as no two parts of the cluster were
@@ -126,6 +130,7 @@
 //! [`BYTES_HARD_MAX`]: limits::BYTES_HARD_MAX
 //! [`CLOCK_AHEAD_MAX`]: limits::CLOCK_AHEAD_MAX
 //! [`DIRECT_PEERS_MAX`]: limits::DIRECT_PEERS_MAX
+//! [`GATHERED_FOR`]: limits::GATHERED_FOR
 //! [`KEPT`]: limits::KEPT
 //! [`NEWS_INTERVAL`]: limits::NEWS_INTERVAL
 //! [`NEWS_PEERS`]: limits::NEWS_PEERS
@@ -154,6 +159,7 @@ mod merge;
 mod news;
 mod node_values;
 mod outbox;
+mod owed;
 mod presence;
 mod stats;
 mod sync;

@@ -55,11 +55,23 @@ pub const CLOCK_AHEAD_MAX: Duration = Duration::from_secs(60);
 /// Time between two rounds of news. All changes of a round are sent together.
 pub const NEWS_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How long a change of this node's values waits for further changes, if all its values together are larger than
+/// [`TOLD_BYTES_MAX`]. So keys that are set one after the other share a message, which costs less than two.
+pub const GATHERED_FOR: Duration = Duration::from_millis(1);
+
+/// If a change of this node's values has waited until a peer confirmed an earlier payload, it waits so many times as
+/// long again, but at most [`OWED_PAUSE_MAX`].
+pub const OWED_PAUSE: u32 = 3;
+
+/// The longest such pause, so that a path that was cut for some seconds is soon up to date again.
+pub const OWED_PAUSE_MAX: Duration = Duration::from_secs(3);
+
 /// If there are at most this many peers, news is sent to all of them. More would be a burst.
 pub const DIRECT_PEERS_MAX: usize = 16;
 
 /// How many peers get news if there are more than [`DIRECT_PEERS_MAX`]. Each of them passes it on to as many others.
-/// That reaches 98 of 100 nodes; the others get it by comparing.
+/// That reaches 98 of 100 nodes; the others get it by comparing. Values are announced to as many peers again in the
+/// next round, so their news misses fewer than one node in 1,000.
 pub const NEWS_PEERS: usize = 4;
 
 /// How many items may wait to be sent as news. Further changes reach the peers by comparing.
@@ -148,15 +160,19 @@ pub(crate) const ANSWER_ITEMS_MAX: usize = 8_192;
 pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD_BYTES_MAX;
 
 /// The largest item that is sent as news in full if peers pass news on, in bytes. A larger item is only announced, and
-/// a node that lacks it asks for it, so that no node gets it twice. An item of this size still shares a datagram with
-/// others.
-pub const TOLD_BYTES_MAX: usize = 1_000;
+/// a node that lacks it asks for it, so that no node gets it twice. That takes one round trip more, but a smaller item
+/// arrives about [`NEWS_PEERS`] times.
+pub const TOLD_BYTES_MAX: usize = 512;
 
-/// The most large items that one payload announces.
+/// The most large items that one round of news announces. It may announce as many values for the second time.
 pub const LARGE_MAX: usize = 256;
 
-/// How many requested items may not have arrived yet. Beyond that, missing items are found by comparing.
+/// How many requested items may not have arrived yet. Beyond that, missing items wait for a later comparison.
 pub const WANTED_MAX: usize = 1_024;
+
+/// How long a node waits for a requested item before it may ask again. If a payload can take longer, the item may
+/// arrive twice.
+pub const WANT_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Size of all values of a node together with their keys, in bytes. What a node publishes about itself is small, and
 /// every other node holds it: 4 MiB for a thousand nodes. Values and entries take no room from each other.
@@ -198,9 +214,9 @@ const _: () = assert!(
     "the largest item fits into a payload"
 );
 const _: () = assert!(
-    ITEM_OVERHEAD_MAX + VALUES_BYTES_MAX + (VALUES_MAX + REMOVED_MAX) * (5 + VALUE_KEY_BYTES_MAX)
+    ITEM_OVERHEAD_MAX + VALUES_BYTES_MAX + (VALUES_MAX + REMOVED_MAX) * (13 + VALUE_KEY_BYTES_MAX)
         <= VALUE_BYTES_MAX,
-    "all values of a node with all removals, each with a tag and two lengths, fit into a payload, too"
+    "all values of a node with all removals, each with a tag, an age and two lengths, fit into a payload, too"
 );
 const _: () = assert!(
     2 * LARGE_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,

@@ -15,7 +15,10 @@ use crate::{
     codec::{Kind, compose},
     data::SharedData,
     item::ItemKey,
-    limits::{DIRECT_PEERS_MAX, LARGE_MAX, NEWS_INTERVAL, NEWS_MAX, NEWS_PEERS, TOLD_BYTES_MAX},
+    limits::{
+        DIRECT_PEERS_MAX, GATHERED_FOR, LARGE_MAX, NEWS_INTERVAL, NEWS_MAX, NEWS_PEERS,
+        TOLD_BYTES_MAX,
+    },
 };
 
 /// Items that must be sent as news, each once, in the order in which they changed.
@@ -23,6 +26,8 @@ use crate::{
 pub(crate) struct News {
     queue: VecDeque<ItemKey>,
     queued: BTreeSet<ItemKey>,
+    /// Values that were passed on in the last round, at most [`LARGE_MAX`]. The next round announces them again.
+    again: Vec<ItemKey>,
     /// The next round of news does not begin before this time.
     quiet_until: Instant,
     /// Items that were not added because too many waited.
@@ -38,6 +43,13 @@ impl News {
         }
     }
 
+    /// Lets the next round wait for more changes, unless other news waits already.
+    pub(crate) fn gather(&mut self, now: Instant) {
+        if self.queue.is_empty() {
+            self.quiet_until = self.quiet_until.max(now + GATHERED_FOR);
+        }
+    }
+
     pub(crate) fn has(&self, key: &ItemKey) -> bool {
         self.queued.contains(key)
     }
@@ -47,12 +59,20 @@ impl News {
     }
 
     pub(crate) fn due(&self) -> Option<Instant> {
-        (!self.queue.is_empty()).then_some(self.quiet_until)
+        (self.queue.len() + self.again.len() > 0).then_some(self.quiet_until)
     }
 
     fn pop(&mut self) {
         if let Some(key) = self.queue.pop_front() {
             self.queued.remove(&key);
+        }
+    }
+
+    /// Returns whether the item was there.
+    fn remove(&mut self, key: &ItemKey) -> bool {
+        self.queued.remove(key) && {
+            self.queue.retain(|it| it != key);
+            true
         }
     }
 
@@ -86,6 +106,7 @@ impl SharedData {
             self.sync.peers.remove(place);
         }
         self.outbox.discard(addr);
+        self.owed.forget(addr);
         self.sync.leavers.remove(&addr);
         self.sync.next.remove(&addr);
         if self.sync.ask.as_ref().is_some_and(|ask| ask.with == addr) {
@@ -105,18 +126,26 @@ impl SharedData {
     /// Sends one round of news: as much as fits into a payload.
     pub(crate) fn tell_news(&mut self) {
         let targets = news_targets(&self.sync.peers, &mut self.rng);
+        let mut again = core::mem::take(&mut self.news.again);
         if targets.is_empty() {
             // There is no peer, and a new one will compare anyway.
             return self.news.clear();
         }
+        if !self.passes_on() && self.news.remove(&ItemKey::Values(self.me)) {
+            self.owe_values(&targets);
+        }
+        again.retain(|key| !self.news.has(key) && self.item(key, 0).is_some());
         let mut large = Vec::new();
         let mut has_small = false;
         let payload = compose(Kind::News, |w| {
             while let Some(key) = self.news.queue.front().filter(|_| large.len() < LARGE_MAX) {
                 let before = w.len();
-                let item = self.item(key, self.values_told(key));
+                let item = self.item(key, self.news_base(key));
                 if item.is_some_and(|item| item.encode(w).is_err()) {
                     break;
+                }
+                if self.passes_on() && matches!(key, ItemKey::Values(_)) {
+                    self.news.again.push(key.clone());
                 }
                 if self.passes_on() && w.len() - before > TOLD_BYTES_MAX {
                     w.truncate(before);
@@ -130,7 +159,9 @@ impl SharedData {
         for to in targets.iter().filter(|_| has_small) {
             self.outbox.push(*to, payload.clone());
         }
+        large.extend(again.iter().map(|key| self.large(key)));
         self.tell_large(&targets, &large);
+        self.news.again.truncate(LARGE_MAX);
         self.news.quiet_until = self.now + NEWS_INTERVAL;
     }
 }

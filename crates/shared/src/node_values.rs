@@ -17,8 +17,8 @@ use crate::{
     data::SharedData,
     error::ValueError,
     event::Event,
-    item::{Item, ItemKey},
-    limits::{STRANGERS_MAX, VALUES_VERSION_MAX},
+    item::ItemKey,
+    limits::{STRANGERS_MAX, TOLD_BYTES_MAX, VALUES_VERSION_MAX},
     value_set::{Delta, ValueSet},
 };
 
@@ -91,6 +91,9 @@ impl SharedData {
         let before = own.set.version();
         let changed = change(&mut own.set);
         if own.set.version() > before {
+            if own.set.bytes() > TOLD_BYTES_MAX {
+                self.news.gather(self.now);
+            }
             self.values_changed(self.me, before);
             self.news.add(ItemKey::Values(self.me));
         }
@@ -133,7 +136,7 @@ impl SharedData {
     }
 
     /// Returns the version after which the changes of a process' values are news.
-    pub(crate) fn values_told(&self, key: &ItemKey) -> u64 {
+    pub(crate) fn news_base(&self, key: &ItemKey) -> u64 {
         let ItemKey::Values(process) = key else {
             return 0;
         };
@@ -143,9 +146,9 @@ impl SharedData {
 
     /// Returns the changes of a process' values since a version. `None` if there are none, or if the process is not a
     /// member.
-    pub(crate) fn told_values(&self, process: Process, since: u64) -> Option<Item> {
+    pub(crate) fn values_since(&self, process: Process, since: u64) -> Option<Delta> {
         let set = self.values_of(process).filter(|_| self.is_here(process))?;
-        (set.version() > since).then(|| Item::Values(process, set.delta(since)))
+        (set.version() > since).then(|| set.delta(since))
     }
 
     /// Returns the version of a process' values for comparing copies. `None` if the process is not a member.
@@ -234,6 +237,11 @@ impl SharedData {
             self.values_changed(self.me, 0);
             self.tell_values(self.me);
         }
+    }
+
+    /// Returns whether this copy has neither entries nor counters.
+    pub(crate) fn has_only_values(&self) -> bool {
+        self.entries.is_empty() && self.counters.len() == 0
     }
 
     /// Returns whether a process runs now, as far as this node knows.

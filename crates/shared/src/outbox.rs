@@ -27,7 +27,7 @@ pub(crate) struct Outbox {
 impl Outbox {
     /// Adds a payload if there is room. Returns whether there was.
     pub(crate) fn push(&mut self, to: SocketAddr, payload: Bytes) -> bool {
-        let has_room = self.has_room(to, payload.len());
+        let has_room = self.unfinished(to) + payload.len() <= UNFINISHED_BYTES_PEER_MAX;
         if has_room {
             *self.unfinished.entry(to).or_default() += payload.len();
             self.waiting.push_back(Transmit { to, payload });
@@ -37,9 +37,9 @@ impl Outbox {
         has_room
     }
 
-    pub(crate) fn has_room(&self, to: SocketAddr, bytes: usize) -> bool {
-        let unfinished = self.unfinished.get(&to).copied().unwrap_or_default();
-        unfinished + bytes <= UNFINISHED_BYTES_PEER_MAX
+    /// Returns how many bytes are on their way to a peer.
+    pub(crate) fn unfinished(&self, to: SocketAddr) -> usize {
+        self.unfinished.get(&to).copied().unwrap_or_default()
     }
 
     pub(crate) fn pop(&mut self) -> Option<Transmit> {

@@ -162,7 +162,8 @@ impl SharedData {
             || !self.is_synced()
             // So news spreads to all nodes in a number of steps that is logarithmic in the size of the cluster. But
             // some copies rightly differ for long: if not all nodes work with a process, not all have its data.
-            || ask.differs && self.sync.fruitless < FRUITLESS_MAX
+            // Values are no reason to hurry: they differ whenever their news is on its way, and are fetched as news.
+            || ask.differs && self.sync.fruitless < FRUITLESS_MAX && !self.has_only_values()
         {
             self.sync_within(SYNC_SOON);
         }

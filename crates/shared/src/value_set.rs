@@ -15,17 +15,27 @@ pub struct ValueSet {
     version: u64,
     /// Removals up to this version are forgotten. A node with an earlier version gets all values.
     floor: u64,
-    /// Each value with a version since which it has not changed. `None` if it was removed.
-    values: BTreeMap<Arc<str>, (u64, Option<Bytes>)>,
+    values: BTreeMap<Arc<str>, Change>,
 }
+
+/// The version at which a key last changed, and its value since then. `None` if it was removed.
+type Change = (u64, Option<Bytes>);
 
 /// The difference between two versions of a process' values. From version 0 on, it contains all values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Delta {
     pub(crate) base: u64,
     pub(crate) version: u64,
-    /// The changed values, in the order of their keys.
-    pub(crate) values: Vec<(Arc<str>, Option<Bytes>)>,
+    /// The changed values. Each has its own version, so that a receiver passes on only those that were new to it.
+    pub(crate) values: BTreeMap<Arc<str>, Change>,
+}
+
+impl Delta {
+    /// Returns the size of the new values in bytes, without their keys.
+    pub(crate) fn bytes(&self) -> usize {
+        let values = self.values.values();
+        values.flat_map(|(_, value)| value).map(Bytes::len).sum()
+    }
 }
 
 impl ValueSet {
@@ -120,14 +130,12 @@ impl ValueSet {
     /// Returns the changes since version `since`.
     pub(crate) fn delta(&self, since: u64) -> Delta {
         let base = if since < self.floor { 0 } else { since };
-        let values = self.values.iter();
-        let values = values.filter(|(_, (version, _))| *version > base);
+        let (version, mut values) = (self.version, self.values.clone());
+        values.retain(|_, (changed, _)| *changed > base);
         Delta {
             base,
-            version: self.version,
-            values: values
-                .map(|(key, (_, value))| (key.clone(), value.clone()))
-                .collect(),
+            version,
+            values,
         }
     }
 
@@ -141,9 +149,7 @@ impl ValueSet {
             next.floor = version;
         }
         next.version = version;
-        let values = delta.values.into_iter();
-        next.values
-            .extend(values.map(|(key, value)| (key, (version, value))));
+        next.values.extend(delta.values);
         if next.bytes() > VALUES_BYTES_MAX || next.iter().count() > VALUES_MAX {
             return None;
         }

@@ -1,5 +1,5 @@
-//! Large items are only announced if peers pass news on, because each node would get them several times. A node that
-//! lacks such an item asks for it, once.
+//! Large items are only announced if peers pass news on, because each node would get them several times. Values are
+//! also announced in answers. A node that lacks an announced item asks for it, once.
 //!
 //! ```text
 //!  has it                                 lacks it
@@ -17,12 +17,16 @@ use crate::{
     codec::{Kind, Read, compose},
     data::SharedData,
     item::ItemKey,
-    limits::{ASK_PATIENCE, LARGE_MAX, WANTED_MAX},
+    limits::{LARGE_MAX, WANT_PATIENCE, WANTED_MAX},
     value_set::ValueSet,
 };
 
 /// The hash of an item's name, and a number for its state that grows with each change.
 pub(crate) type Large = (u64, u64);
+
+/// The version that a node waits for when it asks for values. So it does not ask for a later one meanwhile. Both
+/// answers would begin at the version that it has, and the second would repeat the first.
+pub(crate) const ANY_VERSION: u64 = 0;
 
 /// The items that this node has asked for, by the hashes of their names, and until when it waits for them.
 #[derive(Debug, Default)]
@@ -38,9 +42,14 @@ impl Wanted {
         let is_awaited = known.is_some_and(|(known, until)| version <= *known && now < *until);
         let is_new = !is_awaited && self.0.len() < WANTED_MAX;
         if is_new {
-            self.0.insert(name, (version, now + ASK_PATIENCE));
+            self.0.insert(name, (version, now + WANT_PATIENCE));
         }
         is_new
+    }
+
+    /// Notes that a new state of an item has arrived.
+    pub(crate) fn remove(&mut self, key: &ItemKey) {
+        self.0.remove(&key.hash());
     }
 }
 
@@ -73,12 +82,12 @@ impl SharedData {
     pub(crate) fn on_large(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
-            let large = (r.u64("shared name")?, r.varint("shared version")?.get());
-            let (name, version) = large;
-            let mut known = self.digest.range(name, name);
-            if !known.any(|(_, key)| self.large(key).1 >= version) {
-                lacking.insert(large);
-            }
+            let (name, version) = (r.u64("shared name")?, r.varint("shared version")?.get());
+            lacking.insert(match self.digest.range(name, name).next() {
+                Some((_, key)) if self.large(key).1 >= version => continue,
+                Some((_, ItemKey::Values(_))) => (name, ANY_VERSION),
+                _ => (name, version),
+            });
         }
         self.ask_for(from, lacking);
         Ok(())

@@ -306,3 +306,82 @@ fn values_that_change_each_second_cross_the_network_about_once_for_each_node() {
         assert!(bytes <= max, "{writers} of {size}: {bytes} bytes");
     }
 }
+
+/// How values change in a cluster. Each writer replaces its 4 KiB once a second.
+#[derive(Clone, Copy, Debug)]
+struct Load {
+    nodes: u32,
+    writers: u32,
+    /// The 4 KiB are divided evenly among so many keys.
+    keys: u32,
+    /// Whether the keys are set one by one over the second, or all at once.
+    is_steady: bool,
+    loss: f64,
+    latency: Option<Duration>,
+}
+
+impl Load {
+    /// Returns the bytes that all nodes send in 20 s, for each second, writer and receiver.
+    fn bytes_per_delivery(self, seed: u64) -> u64 {
+        const SECONDS: u8 = 20;
+        let mut conditions = Conditions::LAN.with_loss(self.loss);
+        if let Some(latency) = self.latency {
+            conditions = conditions.with_latency(latency, latency * 11 / 10);
+        }
+        let mut world = World::new(seed, self.nodes as usize, conditions);
+        self.write(&mut world, 0);
+        world.until_all_know_all(ALL_KNOWN_WITHIN);
+        world.sim.run_for(10 * SECOND);
+        let (_, before) = world.sent();
+        (1..=SECONDS).for_each(|second| self.write(&mut world, second));
+        world.until_all_know_all(ALL_KNOWN_WITHIN);
+        (world.sent().1 - before) / u64::from(u32::from(SECONDS) * self.writers * (self.nodes - 1))
+    }
+
+    /// Runs for a second, in which the writers take turns.
+    fn write(self, world: &mut World, byte: u8) {
+        let keys: Vec<String> = (0..self.keys).map(|key| format!("k{key:02}")).collect();
+        let value = vec![byte; VALUES_BYTES_MAX / keys.len() - "k00".len()];
+        let turns = if self.is_steady { self.keys } else { 1 };
+        for keys in keys.chunks((self.keys / turns) as usize) {
+            for id in world.ids.clone().into_iter().take(self.writers as usize) {
+                keys.iter().for_each(|key| world.set(id, key, &value));
+                world.sim.run_for(SECOND / turns / self.writers);
+            }
+        }
+    }
+}
+
+#[test]
+fn traffic_stays_bounded_however_the_keys_are_set_and_however_bad_the_network_is() {
+    let [far, very_far] = [40, 100].map(|millis| Some(Duration::from_millis(millis)));
+    // Each case: the fields of `Load`, the number of seeds, and the most bytes for each delivery on average. The bounds
+    // are what a protocol needs that announces each change above 1,000 bytes, and sends it only when asked.
+    let cases = [
+        ((2, 2, 4, false, 0.0, None), 10, 4_770),
+        ((2, 2, 4, false, 0.05, None), 20, 5_060),
+        ((2, 2, 4, false, 0.3, None), 20, 7_689),
+        ((3, 3, 4, false, 0.2, None), 10, 6_428),
+        ((2, 2, 64, true, 0.0, None), 3, 5_722),
+        ((5, 5, 4, false, 0.1, far), 3, 5_290),
+        ((3, 3, 64, true, 0.2, very_far), 6, 12_997),
+        ((3, 3, 2, true, 0.2, very_far), 10, 5_402),
+        ((20, 20, 1, false, 0.05, far), 1, 5_105),
+        ((20, 2, 64, true, 0.2, None), 1, 24_887),
+        ((20, 4, 4, true, 0.1, far), 1, 6_896),
+    ];
+    for ((nodes, writers, keys, is_steady, loss, latency), seeds, max) in cases {
+        let load = Load {
+            nodes,
+            writers,
+            keys,
+            is_steady,
+            loss,
+            latency,
+        };
+        let each = (0..seeds).map(|seed| load.bytes_per_delivery(seed));
+        let bytes = each.sum::<u64>() / seeds;
+        println!("{load:?}: {bytes} bytes for each delivery");
+        assert!(bytes <= max, "{load:?}: {bytes} bytes");
+    }
+}

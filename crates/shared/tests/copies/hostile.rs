@@ -58,7 +58,7 @@ fn lived() -> (SharedData, Vec<Bytes>) {
     let mut kinds: Vec<u8> = payloads.iter().map(|payload| payload[0]).collect();
     kinds.sort_unstable();
     kinds.dedup();
-    assert_eq!(kinds, Vec::from_iter(0..12), "there is one of each kind");
+    assert_eq!(kinds, Vec::from_iter(0..13), "there is one of each kind");
     (a, payloads)
 }
 
@@ -70,7 +70,7 @@ fn answered(copy: &mut SharedData) -> usize {
 
 proptest! {
     #[test]
-    fn any_bytes_are_survived(payload in prop::collection::vec(any::<u8>(), 0..300), kind in 0..13u8) {
+    fn any_bytes_are_survived(payload in prop::collection::vec(any::<u8>(), 0..300), kind in 0..14u8) {
         let (mut copy, _) = lived();
         let mut bytes = vec![kind];
         bytes.extend(payload);
@@ -184,7 +184,7 @@ fn a_peer_that_asks_and_asks_is_answered_up_to_what_may_be_on_its_way() {
     copy.handle_sent(now, addr(1), usize::MAX, true);
     // "I have nothing between the first and the last hash there is."
     let mut summary = vec![3];
-    summary.extend([0; 4 + 8]);
+    summary.extend([0; 4 + 1 + 8]);
     summary.extend([255; 8]);
     summary.extend([0; 2]);
     for _ in 0..100 {

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use hobnob_shared::{
     Config, Event, Process, SharedData, ValueError, ValueSet,
     limits::{
-        REMOVED_MAX, STRANGERS_MAX, SYNC_INTERVAL, TOLD_BYTES_MAX, VALUE_KEY_BYTES_MAX,
-        VALUES_BYTES_MAX, VALUES_MAX,
+        OWED_PAUSE_MAX, REMOVED_MAX, STRANGERS_MAX, SYNC_INTERVAL, TOLD_BYTES_MAX,
+        VALUE_KEY_BYTES_MAX, VALUES_BYTES_MAX, VALUES_MAX,
     },
 };
 use hobnob_wire::{Generation, Instant};
@@ -234,6 +234,69 @@ fn what_is_large_goes_to_each_node_about_once_and_a_small_change_stays_small() {
 }
 
 #[test]
+fn news_of_values_misses_fewer_than_one_node_in_a_thousand() {
+    const ROUNDS: usize = 100;
+    let mut net = Net::new(11, 60);
+    net.run(10 * SECOND);
+    let mut missed = 0;
+    for round in 0..ROUNDS {
+        net.set_value(round % 60, "load", round.to_string());
+        net.run(SECOND * 3 / 4);
+        let owner = net.process(round % 60);
+        let own = of(net.at(round % 60), owner);
+        let copies = net.nodes.iter().flatten();
+        missed += copies.filter(|copy| of(copy, owner) != own).count();
+    }
+    assert!(missed * 1_000 < ROUNDS * 59, "{missed} missed it");
+}
+
+#[test]
+fn a_joining_node_gets_large_values_with_the_answer_that_completes_its_copy() {
+    let mut net = Net::new(12, 3);
+    net.set_value(0, "large", large());
+    net.run(20 * SECOND);
+    let (owner, late) = (net.process(0), net.join(Config::default()));
+    // Only one peer is left to ask, so its answer completes the copy.
+    net.kill(1);
+    net.kill(2);
+    while !net.at(late).is_synced() {
+        net.run(SECOND / 10_000);
+    }
+    assert!(of(net.at(late), owner).contains_key("large"));
+}
+
+#[test]
+fn a_peer_that_confirms_late_gets_one_payload_for_all_changes_since() {
+    let (mut a, mut b) = (copy(0), copy(1));
+    a.peer_up(NOW, b.me());
+    b.peer_up(NOW, a.me());
+    a.handle_timeout(NOW);
+    let question = a.poll_transmit().expect("it begins to compare");
+    a.handle_sent(NOW, question.to, question.payload.len(), true);
+    let changes = |a: &mut SharedData, now| {
+        a.handle_timeout(now);
+        let payloads = std::iter::from_fn(|| a.poll_transmit()).map(|transmit| transmit.payload);
+        Vec::from_iter(payloads.filter(|payload| payload.len() > 100))
+    };
+    let mut sent = Vec::new();
+    let mut now = NOW;
+    for byte in 0..5 {
+        a.set_value(now, "large", vec![byte; 2_000].into()).unwrap();
+        now = now + SECOND / 10;
+        sent.extend(changes(&mut a, now));
+    }
+    assert_eq!(sent.len(), 1, "the later changes wait for a confirmation");
+    a.handle_sent(now, b.me().addr, sent[0].len(), true);
+    assert!(changes(&mut a, now).is_empty(), "and then for a pause");
+    sent.extend(changes(&mut a, now + OWED_PAUSE_MAX));
+    assert_eq!(sent.len(), 2);
+    for payload in sent {
+        b.handle_payload(now, a.me().addr, &payload).unwrap();
+    }
+    assert_eq!(of(&b, a.me())["large"], vec![4; 2_000]);
+}
+
+#[test]
 fn a_change_is_told_with_its_keys() {
     let mut net = Net::new(9, 3);
     net.run(10 * SECOND);
@@ -314,7 +377,7 @@ fn told(of: Process, base: u8, version: u8, values: &[(&str, usize)]) -> Vec<u8>
     for (key, len) in values {
         bytes.push(u8::try_from(key.len()).unwrap());
         bytes.extend(key.as_bytes());
-        bytes.push(1);
+        bytes.extend([0, 1]);
         match u8::try_from(*len) {
             Ok(short @ 0..64) => bytes.push(short),
             _ => bytes.extend((u16::try_from(*len).unwrap() | 0x4000).to_be_bytes()),
@@ -337,6 +400,10 @@ fn what_no_owner_can_have_set_is_refused() {
     ] {
         assert!(b.handle_payload(NOW, one.addr, &bad).is_err(), "{bad:?}");
     }
+    let mut too_old = told(one, 1, 3, &[("a", 0)]);
+    let age = too_old.len() - 3;
+    too_old[age] = 2;
+    assert!(b.handle_payload(NOW, one.addr, &too_old).is_err());
     let excessive = told(one, 0, 2, &[("a", 4_000), ("b", 4_000)]);
     assert_eq!(b.handle_payload(NOW, one.addr, &excessive), Ok(()));
     assert_eq!(b.stats().values_excessive, 1);

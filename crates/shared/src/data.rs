@@ -392,7 +392,7 @@ impl SharedData {
         if self.news.due().is_some_and(|due| due <= self.now) {
             self.tell_news();
         }
-        self.send_owed();
+        self.send_owed(false);
         self.schedule_sync();
     }
 

@@ -43,7 +43,8 @@ impl SharedData {
     /// first of these calls. If this node has written since, the next call starts again.
     pub fn hand_on(&mut self, now: Instant, staying: &[SocketAddr]) -> bool {
         self.advance(now);
-        // Values of this node are not handed on, because they end with it.
+        // Values of this node are not handed on, because they end with it. But their last change is sent now or never.
+        self.send_owed(true);
         if self.has_only_values() {
             return true;
         }

@@ -161,13 +161,15 @@ pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD
 
 /// The largest item that is sent as news in full if peers pass news on, in bytes. A larger item is only announced, and
 /// a node that lacks it asks for it, so that no node gets it twice. That takes one round trip more, but a smaller item
-/// arrives about [`NEWS_PEERS`] times.
+/// arrives about [`NEWS_PEERS`] times. Values above this size also wait to save messages: see [`GATHERED_FOR`] and
+/// [`OWED_PAUSE`].
 pub const TOLD_BYTES_MAX: usize = 512;
 
 /// The most large items that one round of news announces. It may announce as many values for the second time.
 pub const LARGE_MAX: usize = 256;
 
-/// How many requested items may not have arrived yet. Beyond that, missing items wait for a later comparison.
+/// How many requested items may not have arrived yet. Beyond that, missing entries are found by comparing, and
+/// changes of values may be asked for more than once.
 pub const WANTED_MAX: usize = 1_024;
 
 /// How long a node waits for a requested item before it may ask again. If a payload can take longer, the item may

@@ -1,9 +1,10 @@
 //! Sends changes of this node's values to each peer at the pace of that peer. Only used if all peers get the news.
 //!
-//! A change builds on the one before, and is wasted if it overtakes that one. So a large change waits if any payload to
-//! the peer is unconfirmed. A small one waits if more bytes are unconfirmed than all values may have. The change waits
-//! for a confirmation, and then [`OWED_PAUSE`] times as long again. So a slow peer skips the versions that are outdated
-//! by then, and values leave most of a slow path to calls.
+//! A change builds on the one before, and is wasted if it overtakes that one. So a change of more than
+//! [`TOLD_BYTES_MAX`] waits if any payload to the peer is unconfirmed. A smaller one waits if more than
+//! [`VALUES_BYTES_MAX`] are unconfirmed. It waits for a confirmation, and then [`OWED_PAUSE`] times as long again.
+//! Later changes join it. So a slow peer skips the versions that are outdated by then, and values leave most of a slow
+//! path to calls.
 
 use alloc::collections::BTreeMap;
 use core::net::SocketAddr;
@@ -62,10 +63,10 @@ impl SharedData {
         }
     }
 
-    /// Sends the changes that are due.
-    pub(crate) fn send_owed(&mut self) {
+    /// Sends the changes that are due, or with `is_leaving` all of them.
+    pub(crate) fn send_owed(&mut self, is_leaving: bool) {
         for (to, debt) in core::mem::take(&mut self.owed.0) {
-            if debt.due.is_none_or(|due| due > self.now) {
+            if !is_leaving && debt.due.is_none_or(|due| due > self.now) {
                 self.owed.0.insert(to, debt);
             } else if let Some(delta) = self.values_since(self.me, debt.base) {
                 let payload = compose(Kind::Own, |w| {

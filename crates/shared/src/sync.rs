@@ -162,7 +162,7 @@ impl SharedData {
             || !self.is_synced()
             // So news spreads to all nodes in a number of steps that is logarithmic in the size of the cluster. But
             // some copies rightly differ for long: if not all nodes work with a process, not all have its data.
-            // Values are no reason to hurry: they differ whenever their news is on its way, and are fetched as news.
+            // A copy with only values does not hurry. They differ whenever their news is on its way.
             || ask.differs && self.sync.fruitless < FRUITLESS_MAX && !self.has_only_values()
         {
             self.sync_within(SYNC_SOON);

@@ -24,8 +24,8 @@ use crate::{
 /// The hash of an item's name, and a number for its state that grows with each change.
 pub(crate) type Large = (u64, u64);
 
-/// The version that a node waits for when it asks for values. So it does not ask for a later one meanwhile. Both
-/// answers would begin at the version that it has, and the second would repeat the first.
+/// The version that a node waits for when it asks for a change of values. So it does not ask for a later one meanwhile.
+/// Both answers would begin at the version that it has, and the second would repeat the first.
 pub(crate) const ANY_VERSION: u64 = 0;
 
 /// The items that this node has asked for, by the hashes of their names, and until when it waits for them.
@@ -33,18 +33,19 @@ pub(crate) const ANY_VERSION: u64 = 0;
 pub(crate) struct Wanted(BTreeMap<u64, (u64, Instant)>);
 
 impl Wanted {
-    /// Adds an item, unless it is awaited already or there is no room. Returns whether it was added.
+    /// Returns whether to ask for an item, and adds it if so. If there is no room, only values are asked for, because
+    /// comparing does not bring them either.
     fn add(&mut self, now: Instant, (name, version): Large) -> bool {
         if self.0.len() >= WANTED_MAX {
             self.0.retain(|_, (_, until)| now < *until);
         }
         let known = self.0.get(&name);
         let is_awaited = known.is_some_and(|(known, until)| version <= *known && now < *until);
-        let is_new = !is_awaited && self.0.len() < WANTED_MAX;
-        if is_new {
+        let has_room = self.0.len() < WANTED_MAX;
+        if !is_awaited && has_room {
             self.0.insert(name, (version, now + WANT_PATIENCE));
         }
-        is_new
+        !is_awaited && (has_room || version == ANY_VERSION)
     }
 
     /// Notes that a new state of an item has arrived.

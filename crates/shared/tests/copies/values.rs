@@ -6,8 +6,8 @@ use bytes::Bytes;
 use hobnob_shared::{
     Config, Event, Process, SharedData, ValueError, ValueSet,
     limits::{
-        OWED_PAUSE_MAX, REMOVED_MAX, STRANGERS_MAX, SYNC_INTERVAL, TOLD_BYTES_MAX,
-        VALUE_KEY_BYTES_MAX, VALUES_BYTES_MAX, VALUES_MAX,
+        LARGE_MAX, OWED_PAUSE_MAX, REMOVED_MAX, STRANGERS_MAX, SYNC_INTERVAL, TOLD_BYTES_MAX,
+        VALUE_KEY_BYTES_MAX, VALUES_BYTES_MAX, VALUES_MAX, WANTED_MAX,
     },
 };
 use hobnob_wire::{Generation, Instant};
@@ -290,10 +290,41 @@ fn a_peer_that_confirms_late_gets_one_payload_for_all_changes_since() {
     assert!(changes(&mut a, now).is_empty(), "and then for a pause");
     sent.extend(changes(&mut a, now + OWED_PAUSE_MAX));
     assert_eq!(sent.len(), 2);
+
+    now = now + 2 * OWED_PAUSE_MAX;
+    a.set_value(now, "last", vec![5; 2_000].into()).unwrap();
+    assert!(changes(&mut a, now + SECOND / 10).is_empty());
+    a.hand_on(now, &[b.me().addr]);
+    sent.extend(changes(&mut a, now));
+    assert_eq!(sent.len(), 3, "a node that leaves does not wait");
     for payload in sent {
         b.handle_payload(now, a.me().addr, &payload).unwrap();
     }
-    assert_eq!(of(&b, a.me())["large"], vec![4; 2_000]);
+    assert_eq!(of(&b, a.me()), of(&a, a.me()));
+}
+
+#[test]
+fn announcements_of_items_that_do_not_exist_do_not_keep_values_from_being_repaired() {
+    let mut net = Net::new(13, 3);
+    net.set_value(0, "zone", "south");
+    net.run(20 * SECOND);
+    net.loss = 1.0;
+    net.set_value(0, "zone", "north");
+    net.run(SECOND);
+    net.loss = 0.0;
+    for _ in 0..200 {
+        for first in (0..WANTED_MAX as u64).step_by(LARGE_MAX) {
+            let names = (first..).take(LARGE_MAX).map(u64::to_be_bytes);
+            let items = names.flat_map(|name| name.into_iter().chain([1]));
+            let (now, payload) = (net.now, Vec::from_iter([7].into_iter().chain(items)));
+            for node in [1, 2] {
+                let from = process(3 - node, 1).addr;
+                net.at(node).handle_payload(now, from, &payload).unwrap();
+            }
+        }
+        net.run(SECOND / 10);
+    }
+    assert!(net.all_know());
 }
 
 #[test]

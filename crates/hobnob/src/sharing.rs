@@ -169,6 +169,9 @@ impl SharedData {
     /// name at the same moment. If that must not happen, let the [owner](Mesh::call_owner) of the name decide who gets
     /// it.
     ///
+    /// If an earlier process at another address may have written the key, wait for [`Mesh::synced`] first. Otherwise
+    /// its entry wins if its clock was ahead, and the key is removed when that process is found to be gone.
+    ///
     /// # Errors
     ///
     /// [`ShareError`]. Nothing changed.

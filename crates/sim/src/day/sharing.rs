@@ -203,6 +203,16 @@ impl Crew {
     pub(super) fn on_shared_event(&mut self, at: &At<'_>, event: &shared::Event) {
         match event {
             // Ephemeral entries are checked at the end of the day.
+            // The node wrote its entry before it had seen the one that its predecessor wrote at another address, under
+            // a faster clock. That one wins, and then ends.
+            shared::Event::Set { key, entry }
+                if **key == format!("{HERE}{}", at.node)
+                    && entry.version.writer().addr != at.endpoint.addr() =>
+            {
+                if let Some(life) = self.lives.get_mut(&at.node) {
+                    life.here = None;
+                }
+            }
             shared::Event::Set { key, .. } | shared::Event::Removed { key }
                 if key.starts_with(HERE) => {}
             shared::Event::Set { key, entry } => {

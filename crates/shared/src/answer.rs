@@ -10,7 +10,7 @@ use hobnob_wire::{DecodeError, Reader};
 use crate::{
     codec::{Kind, Read, compose, read_flag},
     data::SharedData,
-    digest::{Hashes, Range},
+    digest::{BUCKETS, Hashes, Range, VALUE_BUCKETS},
     item::ItemKey,
     limits::{ANSWER_ITEMS_MAX, ANSWER_PAYLOADS_MAX, LARGE_MAX},
 };
@@ -31,13 +31,14 @@ impl SharedData {
         let number = r.u32("shared number")?;
         let is_back = read_flag(r)?;
         let floor = self.read_floor(r)?;
-        let root = r.u64("shared root")?;
+        let (data_root, values_root) = (r.u64("shared root")?, r.u64("shared values root")?);
         r.finish("shared root")?;
-        if root == self.digest.root() && floor == self.entries.floor {
+        let data_differs = data_root != self.digest.data_root() || floor != self.entries.floor;
+        if !data_differs && values_root == self.digest.values_root() {
             self.send_done(from, number, 0, u64::MAX);
             return Ok(());
         }
-        self.send_buckets(from, number);
+        self.send_buckets(from, number, data_differs);
         if !is_back {
             // The peer may have items that this node lacks.
             self.ask_back(from);
@@ -45,11 +46,13 @@ impl SharedData {
         Ok(())
     }
 
-    fn send_buckets(&mut self, to: SocketAddr, number: u32) {
+    fn send_buckets(&mut self, to: SocketAddr, number: u32, data_differs: bool) {
+        let count = if data_differs { BUCKETS } else { VALUE_BUCKETS };
         let payload = compose(Kind::Buckets, |w| {
             w.u32(number)?;
-            w.u64(self.entries.floor.0)?;
-            let buckets = (0..=u8::MAX).zip(self.digest.buckets());
+            w.u8(data_differs.into())?;
+            w.varint(self.floor())?;
+            let buckets = (0..=u8::MAX).zip(self.digest.buckets()).take(count);
             let mut used = buckets.filter(|(_, hash)| **hash != 0);
             used.try_for_each(|(bucket, hash)| w.u8(bucket).and_then(|()| w.u64(*hash)))
         });
@@ -139,7 +142,7 @@ impl SharedData {
                 if let Some(number) = question {
                     w.u32(number)?;
                     w.u8(parts)?;
-                    w.u64(self.entries.floor.0)?;
+                    w.varint(self.floor())?;
                 }
                 while let Some(((_, key, since), others)) = items.split_first() {
                     let item = self.item(key, *since);

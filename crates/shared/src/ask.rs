@@ -28,8 +28,8 @@ pub(crate) struct Ask {
     pub(crate) until: Instant,
     /// When the comparison is given up even if the peer still answers. Items that have arrived are kept.
     ends_at: Instant,
-    /// Whether the copies differ.
-    pub(crate) differs: bool,
+    /// Whether the copies differ in entries or counters.
+    pub(crate) data_differs: bool,
     /// Whether the peer had something that was new to this node.
     pub(crate) has_learnt: bool,
     /// Whether an item of the peer was refused, because its time is too far ahead.
@@ -74,7 +74,7 @@ impl SharedData {
             offer: self.sync.leavers.get(&with).copied(),
             until: self.now + ASK_PATIENCE,
             ends_at: self.now + ASK_LASTS_MAX,
-            differs: false,
+            data_differs: false,
             has_learnt: false,
             lacks_some: false,
             number,
@@ -86,8 +86,9 @@ impl SharedData {
         let payload = compose(Kind::Root, |w| {
             w.u32(number)?;
             w.u8(is_back.into())?;
-            w.u64(self.entries.floor.0)?;
-            w.u64(self.digest.root())
+            w.varint(self.floor())?;
+            w.u64(self.digest.data_root())?;
+            w.u64(self.digest.values_root())
         });
         self.outbox.push(with, payload);
     }
@@ -99,9 +100,10 @@ impl SharedData {
         (ask.number == number).then_some(ask)
     }
 
-    /// Handles the hashes of all parts of the peer's hash space. The peer sends them because its copy differs.
+    /// Handles the hashes of the parts of the peer's hash space. The peer sends them because its copy differs.
     pub(crate) fn on_buckets(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let number = r.u32("shared number")?;
+        let data_differs = read_flag(r)?;
         self.read_floor(r)?;
         let mut theirs = [0; BUCKETS];
         while !r.is_empty() {
@@ -110,11 +112,11 @@ impl SharedData {
         }
         let mine = self.digest.buckets().iter();
         let both = mine.zip(theirs).zip(0u8..=u8::MAX);
-        // If the peer has nothing in a part, there is nothing to get.
+        // There is nothing to get from a part that the peer has left out.
         let differing = both.filter(|((mine, theirs), _)| **mine != *theirs && *theirs != 0);
         let differing: Vec<u8> = differing.map(|(_, number)| number).collect();
         if let Some(ask) = self.asked(from, number) {
-            (ask.differs, ask.buckets) = (true, differing);
+            (ask.data_differs, ask.buckets) = (data_differs, differing);
             self.stats.syncs_differing += 1;
             self.send_summary();
         }

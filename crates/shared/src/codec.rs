@@ -1,9 +1,10 @@
 //! The format of the payloads that copies exchange.
 //!
 //! ```text
-//! items   (0): number u32 | part u8 | floor u64 | item …
-//! root    (1): number u32 | flags u8 (1: asks back) | floor u64 | hash u64
-//! buckets (2): number u32 | floor u64 | (bucket u8, hash u64) …, without the empty buckets
+//! items   (0): number u32 | part u8 | floor varint | item …
+//! root    (1): number u32 | flags u8 (1: asks back) | floor varint | hash of data u64 | hash of values u64
+//! buckets (2): number u32 | flags u8 (1: the data differs) | floor varint | (bucket u8, hash u64) …
+//!              Empty buckets are left out. Without the flag, so are all but those of values.
 //! summary (3): number u32 | flags u8 (1: the copy is complete) | range …
 //!              range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
 //! done    (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64
@@ -25,9 +26,10 @@
 //! process = u8 (4 or 6) | address 4 or 16 bytes | port u16 | generation u64
 //! ```
 //!
-//! Ranges do not overlap and are in ascending order, and so are the hashes in them. An answer has the number of its
-//! question. `want` names items that a node lacks, in ascending order of their hashes. It is answered with `news`.
-//! The age of a value is the version of the delta minus the version at which the value last changed.
+//! *Data* means entries and counters. Ranges do not overlap and are in ascending order, and so are the hashes in
+//! them. An answer has the number of its question. `want` names items that a node lacks, in ascending order of their
+//! hashes. It is answered with `news`. The age of a value is the version of the delta minus the version at which the
+//! value last changed.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec};
 
@@ -37,6 +39,7 @@ use twox_hash::XxHash3_64;
 
 use crate::{
     clock::{Process, Time, Version},
+    digest::placed,
     item::{Content, Folded, Item, ItemKey, ShareKey, Slot, Tally},
     limits::{
         ITEM_OVERHEAD_MAX, KEY_BYTES_MAX, PAYLOAD_BYTES_MAX, VALUE_BYTES_MAX, VALUE_KEY_BYTES_MAX,
@@ -191,7 +194,7 @@ impl ItemKey {
 
     /// Returns a hash of the name. The items of one counter have different hashes.
     pub(crate) fn hash(&self) -> u64 {
-        hash(0, |w| match self {
+        let hash = hash(0, |w| match self {
             Self::Entry(key) => w.u8(0).and_then(|()| w.bytes(key.as_bytes())),
             Self::Share(share) => {
                 w.u8(1)?;
@@ -201,7 +204,8 @@ impl ItemKey {
             }
             Self::Folded(name) => w.u8(2).and_then(|()| w.bytes(name.as_bytes())),
             Self::Values(process) => w.u8(3).and_then(|()| write_process(*process, w)),
-        })
+        });
+        placed(hash, self)
     }
 }
 

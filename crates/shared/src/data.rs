@@ -145,8 +145,7 @@ impl SharedData {
     /// Returns a hash of all entries and counters in this copy. Equal copies have the same hash. Values of nodes are
     /// left out, because nodes need not have the same members.
     pub fn fingerprint(&self) -> u64 {
-        self.digest
-            .hash_of(|key| !matches!(key, ItemKey::Values(_)))
+        self.digest.data_root()
     }
 
     /// Returns the current sizes and the counts so far.

@@ -7,9 +7,13 @@ use twox_hash::XxHash3_64;
 
 use crate::{codec::Read, item::ItemKey};
 
-/// The number of parts of the hash space, each with its own hash. All hashes together take 2 KiB. With 50,000 items, a
-/// part that differs has 200 items, whose hashes take 3 KiB.
+/// The number of parts of the hash space, each with its own hash. All hashes together take 2 KiB. With 50,000 entries, a
+/// part that differs has 200 of them, whose hashes take 3 KiB.
 pub(crate) const BUCKETS: usize = 256;
+
+/// The first so many parts hold the values of nodes, and nothing else. Values differ whenever their news is on its way.
+/// This way, that costs the same however many entries there are.
+pub(crate) const VALUE_BUCKETS: usize = 16;
 
 /// The hash of an item's name, and the hash of its state.
 pub(crate) type Hashes = (u64, u64);
@@ -54,19 +58,16 @@ impl Digest {
         &self.buckets
     }
 
-    /// Returns one hash for everything: the step of FxHash over the hashes of the buckets, which are well mixed
-    /// already.
-    pub(crate) fn root(&self) -> u64 {
-        self.buckets.iter().fold(0, |root: u64, bucket| {
-            (root.rotate_left(5) ^ bucket).wrapping_mul(0x517c_c1b7_2722_0a95)
-        })
+    /// Returns one hash for all entries and counters. It is 0 if there are none.
+    pub(crate) fn data_root(&self) -> u64 {
+        let buckets = self.buckets.iter().skip(VALUE_BUCKETS);
+        buckets.copied().fold(0, u64::wrapping_add)
     }
 
-    /// Returns a hash of the items for which `is_meant` is true.
-    pub(crate) fn hash_of(&self, is_meant: impl Fn(&ItemKey) -> bool) -> u64 {
-        let items = self.items.iter().filter(|((_, key), _)| is_meant(key));
-        let hashes = items.map(|((name, _), state)| mixed((*name, *state)));
-        hashes.fold(0, u64::wrapping_add)
+    /// Returns one hash for the values of all nodes.
+    pub(crate) fn values_root(&self) -> u64 {
+        let buckets = self.buckets.iter().take(VALUE_BUCKETS);
+        buckets.copied().fold(0, u64::wrapping_add)
     }
 
     /// Returns the items whose names have hashes from `first` to `last`, in order.
@@ -76,6 +77,15 @@ impl Digest {
         items
             .take_while(move |((name, _), _)| *name <= last)
             .map(|((name, key), state)| ((*name, *state), key))
+    }
+}
+
+/// Moves the hash of an item's name into the parts of the hash space that hold its kind of item.
+pub(crate) const fn placed(hash: u64, key: &ItemKey) -> u64 {
+    let scaled = hash / BUCKETS as u64;
+    match key {
+        ItemKey::Values(_) => scaled * VALUE_BUCKETS as u64,
+        _ => u64::MAX - scaled * (BUCKETS - VALUE_BUCKETS) as u64,
     }
 }
 

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 use core::net::SocketAddr;
 
-use hobnob_wire::{DecodeError, Generation, Instant, Reader};
+use hobnob_wire::{DecodeError, Generation, Instant, Reader, VarInt};
 
 use crate::{
     clock::{Process, Time},
@@ -109,9 +109,14 @@ impl SharedData {
         has_gap.then(|| (key.hash(), ANY_VERSION))
     }
 
+    /// Returns this copy's floor as it is sent. It is 0, and takes one byte, unless entries were ever dropped.
+    pub(crate) const fn floor(&self) -> VarInt {
+        VarInt::ZERO.saturating_add(self.entries.floor.0)
+    }
+
     /// Reads the peer's floor, and forgets what is older. This comes first, so that forgotten items are not compared.
     pub(crate) fn read_floor(&mut self, r: &mut Reader<'_>) -> Read<Time> {
-        let floor = Time(r.u64("shared floor")?);
+        let floor = Time(r.varint("shared floor")?.get());
         self.merge_floor(floor);
         Ok(floor)
     }

@@ -45,7 +45,7 @@ impl SharedData {
         self.advance(now);
         // Values of this node are not handed on, because they end with it. But their last change is sent now or never.
         self.send_owed(true);
-        if self.has_only_values() {
+        if self.entries.is_empty() && self.counters.len() == 0 {
             return true;
         }
         let leaving = self.sync.leaving.get_or_insert(Leaving {

@@ -29,12 +29,12 @@
 //!    case a large item is only announced, and a node that lacks it asks for it. So no node gets it twice.
 //!    Values differ in two ways. A change of large values waits [`GATHERED_FOR`] for further changes, and
 //!    [longer](limits::OWED_PAUSE) for a slow peer. If peers pass values on, they announce them again one round later.
-//! 3. *Comparing.* Every [`SYNC_INTERVAL`] a node compares its copy with that of a random peer. First they compare one hash.
-//!    If it differs, they compare one hash for each 256th of the keys, then one for each item in the parts that differ. Then
-//!    they exchange the items. This finds what news missed, and brings everything to a node that joins. The node compares
-//!    again within a second if it has found a difference, has just got its first peer, or meets a peer that was away.
-//!    Once the node's copy is complete, peers only announce values to it, because their news may be on its way. A copy
-//!    that has only values does not compare sooner because of a difference.
+//! 3. *Comparing.* Every [`SYNC_INTERVAL`] a node compares its copy with that of a random peer. First they compare one
+//!    hash of all entries and counters, and one of all values. If one differs, they compare the hashes of up to 256
+//!    parts, then one for each item in the parts that differ. Then they exchange the items. This finds what news
+//!    missed, and brings everything to a node that joins. The node compares again within a second if entries or
+//!    counters differed, if it has just got its first peer, or if it meets a peer that was away. Once the node's copy is
+//!    complete, peers only announce values to it, because their news may be on its way.
 //! 4. *Joining.* A copy is [complete](SharedData::is_synced) once the node has asked two peers and one of them, whose own copy
 //!    is complete, has sent everything. In a new cluster no copy is complete, and this takes some seconds.
 //! 5. *Leaving.* A leaving node [hands on](SharedData::hand_on) the data that only it has.

@@ -239,11 +239,6 @@ impl SharedData {
         }
     }
 
-    /// Returns whether this copy has neither entries nor counters.
-    pub(crate) fn has_only_values(&self) -> bool {
-        self.entries.is_empty() && self.counters.len() == 0
-    }
-
     /// Returns whether a process runs now, as far as this node knows.
     pub(crate) fn is_here(&self, process: Process) -> bool {
         process == self.me || self.processes.generation(process.addr) == Some(process.generation)

@@ -149,7 +149,7 @@ impl SharedData {
         } else if self.sync.ahead == Some(ask.with) {
             self.sync.ahead = None;
         }
-        self.sync.fruitless = match ask.differs && !ask.has_learnt {
+        self.sync.fruitless = match ask.data_differs && !ask.has_learnt {
             true => self.sync.fruitless.saturating_add(1),
             false => 0,
         };
@@ -162,8 +162,7 @@ impl SharedData {
             || !self.is_synced()
             // So news spreads to all nodes in a number of steps that is logarithmic in the size of the cluster. But
             // some copies rightly differ for long: if not all nodes work with a process, not all have its data.
-            // A copy with only values does not hurry. They differ whenever their news is on its way.
-            || ask.differs && self.sync.fruitless < FRUITLESS_MAX && !self.has_only_values()
+            || ask.data_differs && self.sync.fruitless < FRUITLESS_MAX
         {
             self.sync_within(SYNC_SOON);
         }

@@ -135,7 +135,11 @@ fn entry(key: &str, time: u64, value: &[u8]) -> Vec<u8> {
 
 fn items(floor: u64, items: &[Vec<u8>]) -> Vec<u8> {
     let mut bytes = vec![0; 1 + 4 + 1];
-    bytes.extend(floor.to_be_bytes());
+    // A time is a varint of eight bytes, which begins with two set bits.
+    match floor {
+        0 => bytes.push(0),
+        time => bytes.extend((time | 3 << 62).to_be_bytes()),
+    }
     bytes.extend(items.concat());
     bytes
 }

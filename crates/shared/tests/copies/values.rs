@@ -251,6 +251,27 @@ fn news_of_values_misses_fewer_than_one_node_in_a_thousand() {
 }
 
 #[test]
+fn values_that_differ_cost_the_same_however_many_entries_there_are() {
+    let [without, with] = [0, 2_000].map(|entries| {
+        let mut net = Net::new(14, 4);
+        (0..entries).for_each(|number| net.set(0, &format!("key {number}"), "value"));
+        net.run(30 * SECOND);
+        let before = net.bytes;
+        for round in 0..20 {
+            // The news is lost, so comparisons find a difference.
+            net.loss = 1.0;
+            net.set_value(0, "load", round.to_string());
+            net.run(SECOND / 100);
+            net.loss = 0.0;
+            net.run(10 * SECOND);
+        }
+        net.until_all_know(20 * SECOND);
+        net.bytes - before
+    });
+    assert!(with < without * 5 / 4, "{with} bytes against {without}");
+}
+
+#[test]
 fn a_joining_node_gets_large_values_with_the_answer_that_completes_its_copy() {
     let mut net = Net::new(12, 3);
     net.set_value(0, "large", large());

@@ -13,7 +13,7 @@ use crate::{
     item::Item,
     limits::{ANSWER_PAYLOADS_MAX, PAYLOAD_BYTES_MAX},
     value_set::Delta,
-    wanted::{ANY_VERSION, Large},
+    wanted::Large,
 };
 
 impl SharedData {
@@ -97,16 +97,18 @@ impl SharedData {
     /// not arrived, returns what to ask for.
     fn merge_item(&mut self, item: Item, passes_on: bool) -> Option<Large> {
         let key = item.key();
-        let has_gap =
-            matches!(&item, Item::Values(process, delta) if self.has_gap(*process, delta));
+        let lacking = match &item {
+            Item::Values(process, delta) if self.has_gap(*process, delta) => Some(delta.version),
+            _ => None,
+        };
         if self.merge(item) {
             self.stats.items_merged += 1;
-            self.wanted.remove(&key);
+            self.end_want(&key);
             if passes_on {
                 self.news.add(key.clone());
             }
         }
-        has_gap.then(|| (key.hash(), ANY_VERSION))
+        lacking.map(|version| (key.hash(), version))
     }
 
     /// Returns this copy's floor as it is sent. It is 0, and takes one byte, unless entries were ever dropped.

@@ -1,5 +1,6 @@
 //! Large items are only announced if peers pass news on, because each node would get them several times. Values are
-//! also announced in answers. A node that lacks an announced item asks for it, once.
+//! also announced in answers. A node that lacks an announced item asks one peer for it. If a later version is
+//! announced meanwhile, it asks for that one after the answer. Asking at once would fetch the same changes twice.
 //!
 //! ```text
 //!  has it                                 lacks it
@@ -16,6 +17,7 @@ use hobnob_wire::{Instant, Reader, VarInt};
 use crate::{
     codec::{Kind, Read, compose},
     data::SharedData,
+    digest::{VALUE_BUCKETS, bucket_of},
     item::ItemKey,
     limits::{LARGE_MAX, WANT_PATIENCE, WANTED_MAX},
     value_set::ValueSet,
@@ -24,33 +26,52 @@ use crate::{
 /// The hash of an item's name, and a number for its state that grows with each change.
 pub(crate) type Large = (u64, u64);
 
-/// The version that a node waits for when it asks for a change of values. So it does not ask for a later one meanwhile.
-/// Both answers would begin at the version that it has, and the second would repeat the first.
-pub(crate) const ANY_VERSION: u64 = 0;
-
-/// The items that this node has asked for, by the hashes of their names, and until when it waits for them.
+/// The items that this node has asked for, by the hashes of their names.
 #[derive(Debug, Default)]
-pub(crate) struct Wanted(BTreeMap<u64, (u64, Instant)>);
+pub(crate) struct Wanted(BTreeMap<u64, Want>);
+
+#[derive(Debug)]
+struct Want {
+    /// The version that was asked for.
+    version: u64,
+    /// The item is not asked for again before this time.
+    until: Instant,
+    /// The latest version that was announced, and by which peer.
+    latest: (u64, SocketAddr),
+}
 
 impl Wanted {
     /// Returns whether to ask for an item, and adds it if so. If there is no room, only values are asked for, because
     /// comparing does not bring them either.
-    fn add(&mut self, now: Instant, (name, version): Large) -> bool {
+    fn add(&mut self, now: Instant, from: SocketAddr, (name, version): Large) -> bool {
+        if let Some(want) = self.0.get_mut(&name).filter(|want| now < want.until) {
+            want.latest = want.latest.max((version, from));
+            return false;
+        }
         if self.0.len() >= WANTED_MAX {
-            self.0.retain(|_, (_, until)| now < *until);
+            self.0.retain(|_, want| now < want.until);
         }
-        let known = self.0.get(&name);
-        let is_awaited = known.is_some_and(|(known, until)| version <= *known && now < *until);
         let has_room = self.0.len() < WANTED_MAX;
-        if !is_awaited && has_room {
-            self.0.insert(name, (version, now + WANT_PATIENCE));
+        if has_room {
+            let (until, latest) = (now + WANT_PATIENCE, (version, from));
+            self.0.insert(
+                name,
+                Want {
+                    version,
+                    until,
+                    latest,
+                },
+            );
         }
-        !is_awaited && (has_room || version == ANY_VERSION)
+        has_room || bucket_of(name) < VALUE_BUCKETS
     }
 
-    /// Notes that a new state of an item has arrived.
-    pub(crate) fn remove(&mut self, key: &ItemKey) {
-        self.0.remove(&key.hash());
+    /// Ends the want of an item if the version that has arrived fulfils it. Returns a later version that was announced
+    /// meanwhile, and by which peer.
+    fn end(&mut self, (name, arrived): Large) -> Option<(u64, SocketAddr)> {
+        self.0.get(&name).filter(|want| want.version <= arrived)?;
+        let latest = self.0.remove(&name)?.latest;
+        (latest.0 > arrived).then_some(latest)
     }
 }
 
@@ -84,20 +105,26 @@ impl SharedData {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
             let (name, version) = (r.u64("shared name")?, r.varint("shared version")?.get());
-            lacking.insert(match self.digest.range(name, name).next() {
-                Some((_, key)) if self.large(key).1 >= version => continue,
-                Some((_, ItemKey::Values(_))) => (name, ANY_VERSION),
-                _ => (name, version),
-            });
+            let known = self.digest.range(name, name).next();
+            if known.is_none_or(|(_, key)| self.large(key).1 < version) {
+                lacking.insert((name, version));
+            }
         }
         self.ask_for(from, lacking);
         Ok(())
     }
 
+    /// Notes that a new state of an item has arrived. Asks again if a later one was announced meanwhile.
+    pub(crate) fn end_want(&mut self, key: &ItemKey) {
+        if let Some((version, from)) = self.wanted.end(self.large(key)) {
+            self.ask_for(from, BTreeSet::from([(key.hash(), version)]));
+        }
+    }
+
     /// Asks for items, unless they are awaited from another peer.
     pub(crate) fn ask_for(&mut self, from: SocketAddr, lacking: BTreeSet<Large>) {
         let lacking = lacking.into_iter().take(2 * LARGE_MAX);
-        let wanted = lacking.filter(|large| self.wanted.add(self.now, *large));
+        let wanted = lacking.filter(|large| self.wanted.add(self.now, from, *large));
         let names: BTreeSet<u64> = wanted.map(|(name, _)| name).collect();
         if names.is_empty() {
             return;

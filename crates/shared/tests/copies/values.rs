@@ -324,6 +324,79 @@ fn a_peer_that_confirms_late_gets_one_payload_for_all_changes_since() {
     assert_eq!(of(&b, a.me()), of(&a, a.me()));
 }
 
+/// The first bytes of the payloads that announce items, ask for them, and carry them.
+const ANNOUNCE: u8 = 7;
+const NEWS: u8 = 10;
+const WANT: u8 = 11;
+
+/// Returns two copies of a cluster that passes news on. The second one knows the values of the first.
+fn two_of_many() -> (SharedData, SharedData) {
+    let mut net = Net::new(15, 20);
+    net.set_value(0, "load", "0");
+    net.run(20 * SECOND);
+    let mut take = |node: usize| net.nodes[node].take().expect("it runs");
+    (take(0), take(1))
+}
+
+/// Returns the first payload of a kind that a copy sends, to whichever peer, and drops all others.
+fn sent(copy: &mut SharedData, kind: u8) -> Option<Bytes> {
+    let all = Vec::from_iter(std::iter::from_fn(|| copy.poll_transmit()));
+    let mut payloads = all.into_iter().map(|transmit| transmit.payload);
+    payloads.find(|payload| payload[0] == kind)
+}
+
+/// Sets a value at `now`, and returns the payload of a kind that follows.
+fn change(copy: &mut SharedData, now: Instant, key: &str, value: Bytes, kind: u8) -> Bytes {
+    copy.set_value(now, key, value).expect("it fits");
+    copy.handle_timeout(now + SECOND / 10);
+    sent(copy, kind).expect("the change is news")
+}
+
+/// Delivers a payload, and returns the answer of a kind.
+fn deliver(from: &SharedData, to: &mut SharedData, payload: &[u8], kind: u8) -> Option<Bytes> {
+    to.handle_payload(NOW, from.me().addr, payload).unwrap();
+    sent(to, kind)
+}
+
+#[test]
+fn a_change_that_is_announced_during_a_fetch_is_fetched_next() {
+    let (mut a, mut b) = two_of_many();
+    let first = change(
+        &mut a,
+        NOW + 21 * SECOND,
+        "k",
+        vec![1; 2_000].into(),
+        ANNOUNCE,
+    );
+    let want = deliver(&a, &mut b, &first, WANT).expect("it asks");
+    let slow_answer = deliver(&b, &mut a, &want, NEWS).expect("it answers");
+    let second = change(
+        &mut a,
+        NOW + 22 * SECOND,
+        "k",
+        vec![2; 2_000].into(),
+        ANNOUNCE,
+    );
+    assert_eq!(deliver(&a, &mut b, &second, WANT), None, "one at a time");
+
+    let want = deliver(&a, &mut b, &slow_answer, WANT).expect("it asks again");
+    let answer = deliver(&b, &mut a, &want, NEWS).expect("it answers");
+    assert_eq!(deliver(&a, &mut b, &answer, WANT), None);
+    assert_eq!(of(&b, a.me()), of(&a, a.me()));
+}
+
+#[test]
+fn a_late_change_does_not_end_the_wait_for_a_later_one() {
+    let (mut a, mut b) = two_of_many();
+    let [first, second, third] = [21, 22, 23].map(|second| {
+        let value = second.to_string().into();
+        change(&mut a, NOW + second * SECOND, "load", value, NEWS)
+    });
+    assert!(deliver(&a, &mut b, &second, WANT).is_some());
+    assert_eq!(deliver(&a, &mut b, &first, WANT), None);
+    assert_eq!(deliver(&a, &mut b, &third, WANT), None, "it waits already");
+}
+
 #[test]
 fn announcements_of_items_that_do_not_exist_do_not_keep_values_from_being_repaired() {
     let mut net = Net::new(13, 3);

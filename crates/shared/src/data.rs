@@ -391,7 +391,7 @@ impl SharedData {
         if self.news.due().is_some_and(|due| due <= self.now) {
             self.tell_news();
         }
-        self.send_owed(false);
+        self.send_owed();
         self.schedule_sync();
     }
 

@@ -44,7 +44,8 @@ impl SharedData {
     pub fn hand_on(&mut self, now: Instant, staying: &[SocketAddr]) -> bool {
         self.advance(now);
         // Values of this node are not handed on, because they end with it. But their last change is sent now or never.
-        self.send_owed(true);
+        self.owed.end_pauses(self.now);
+        self.send_owed();
         if self.entries.is_empty() && self.counters.len() == 0 {
             return true;
         }

@@ -27,7 +27,7 @@
 //! 2. *News.* The node sends a change at once, and the changes of the next [`NEWS_INTERVAL`] together. If it has at most
 //!    [`DIRECT_PEERS_MAX`] peers, all get them. Otherwise [`NEWS_PEERS`] peers do, and pass on what is new to them. In that
 //!    case a large item is only announced, and a node that lacks it asks for it. So no node gets it twice.
-//!    Values differ in two ways. A change of large values waits [`GATHERED_FOR`] for further changes, and
+//!    Values differ in two ways. Above [`PROMPT_BYTES_MAX`] a change waits a moment for further changes, and
 //!    [longer](limits::OWED_PAUSE) for a slow peer. If peers pass values on, they announce them again one round later.
 //! 3. *Comparing.* Every [`SYNC_INTERVAL`] a node compares its copy with that of a random peer. First they compare one
 //!    hash of all entries and counters, and one of all values. If one differs, they compare the hashes of up to 256
@@ -131,10 +131,10 @@
 //! [`BYTES_HARD_MAX`]: limits::BYTES_HARD_MAX
 //! [`CLOCK_AHEAD_MAX`]: limits::CLOCK_AHEAD_MAX
 //! [`DIRECT_PEERS_MAX`]: limits::DIRECT_PEERS_MAX
-//! [`GATHERED_FOR`]: limits::GATHERED_FOR
 //! [`KEPT`]: limits::KEPT
 //! [`NEWS_INTERVAL`]: limits::NEWS_INTERVAL
 //! [`NEWS_PEERS`]: limits::NEWS_PEERS
+//! [`PROMPT_BYTES_MAX`]: limits::PROMPT_BYTES_MAX
 //! [`SYNC_INTERVAL`]: limits::SYNC_INTERVAL
 #![no_std]
 

@@ -55,8 +55,12 @@ pub const CLOCK_AHEAD_MAX: Duration = Duration::from_secs(60);
 /// Time between two rounds of news. All changes of a round are sent together.
 pub const NEWS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long a change of this node's values waits for further changes, if all its values together are larger than
-/// [`TOLD_BYTES_MAX`]. So keys that are set one after the other share a message, which costs less than two.
+/// Up to this size in bytes, this node's values are sent promptly. Beyond it, a change waits if that saves traffic: see
+/// [`GATHERED_FOR`] and [`OWED_PAUSE`].
+pub const PROMPT_BYTES_MAX: usize = 512;
+
+/// How long a change of this node's values waits for further changes, if all its values together exceed
+/// [`PROMPT_BYTES_MAX`]. So keys that are set one after the other share a message.
 pub const GATHERED_FOR: Duration = Duration::from_millis(1);
 
 /// If a change of this node's values has waited until a peer confirmed an earlier payload, it waits so many times as
@@ -161,9 +165,9 @@ pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD
 
 /// The largest item that is sent as news in full if peers pass news on, in bytes. A larger item is only announced, and
 /// a node that lacks it asks for it, so that no node gets it twice. That takes one round trip more, but a smaller item
-/// arrives about [`NEWS_PEERS`] times. Values above this size also wait to save messages: see [`GATHERED_FOR`] and
-/// [`OWED_PAUSE`].
-pub const TOLD_BYTES_MAX: usize = 512;
+/// arrives about [`NEWS_PEERS`] times. A node that changes all its values each second, key by key, has 400 bytes
+/// of news in each round. Announcing them halves its traffic.
+pub const TOLD_BYTES_MAX: usize = 256;
 
 /// The most large items that one round of news announces. It may announce as many values for the second time.
 pub const LARGE_MAX: usize = 256;

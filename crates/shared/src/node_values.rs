@@ -18,7 +18,7 @@ use crate::{
     error::ValueError,
     event::Event,
     item::ItemKey,
-    limits::{STRANGERS_MAX, TOLD_BYTES_MAX, VALUES_VERSION_MAX},
+    limits::{PROMPT_BYTES_MAX, STRANGERS_MAX, VALUES_VERSION_MAX},
     value_set::{Delta, ValueSet},
 };
 
@@ -91,7 +91,7 @@ impl SharedData {
         let before = own.set.version();
         let changed = change(&mut own.set);
         if own.set.version() > before {
-            if own.set.bytes() > TOLD_BYTES_MAX {
+            if own.set.bytes() > PROMPT_BYTES_MAX {
                 self.news.gather(self.now);
             }
             self.values_changed(self.me, before);

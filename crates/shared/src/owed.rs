@@ -1,7 +1,7 @@
 //! Sends changes of this node's values to each peer at the pace of that peer. Only used if all peers get the news.
 //!
 //! A change builds on the one before, and is wasted if it overtakes that one. So a change of more than
-//! [`TOLD_BYTES_MAX`] waits if any payload to the peer is unconfirmed. A smaller one waits if more than
+//! [`PROMPT_BYTES_MAX`] waits if any payload to the peer is unconfirmed. A smaller one waits if more than
 //! [`VALUES_BYTES_MAX`] are unconfirmed. It waits for a confirmation, and then [`OWED_PAUSE`] times as long again.
 //! Later changes join it. So a slow peer skips the versions that are outdated by then, and values leave most of a slow
 //! path to calls.
@@ -15,7 +15,7 @@ use crate::{
     codec::{Kind, compose},
     data::SharedData,
     item::ItemKey,
-    limits::{OWED_PAUSE, OWED_PAUSE_MAX, TOLD_BYTES_MAX, VALUES_BYTES_MAX},
+    limits::{OWED_PAUSE, OWED_PAUSE_MAX, PROMPT_BYTES_MAX, VALUES_BYTES_MAX},
 };
 
 /// The peers that still have to get a change, at most [`DIRECT_PEERS_MAX`](crate::limits::DIRECT_PEERS_MAX) at a time.
@@ -44,6 +44,11 @@ impl Owed {
         }
     }
 
+    /// Makes all changes due.
+    pub(crate) fn end_pauses(&mut self, now: Instant) {
+        self.0.values_mut().for_each(|debt| debt.due = Some(now));
+    }
+
     pub(crate) fn forget(&mut self, to: SocketAddr) {
         self.0.remove(&to);
     }
@@ -54,8 +59,8 @@ impl SharedData {
     pub(crate) fn owe_values(&mut self, peers: &[SocketAddr]) {
         let (base, since) = (self.news_base(&ItemKey::Values(self.me)), self.now);
         let delta = self.values_since(self.me, base);
-        let is_large = delta.is_some_and(|delta| delta.bytes() > TOLD_BYTES_MAX);
-        let unfinished_max = if is_large { 0 } else { VALUES_BYTES_MAX };
+        let is_prompt = delta.is_none_or(|delta| delta.bytes() <= PROMPT_BYTES_MAX);
+        let unfinished_max = if is_prompt { VALUES_BYTES_MAX } else { 0 };
         for to in peers {
             let due = (self.outbox.unfinished(*to) <= unfinished_max).then_some(since);
             let debt = self.owed.0.entry(*to).or_insert(Debt { base, since, due });
@@ -63,10 +68,10 @@ impl SharedData {
         }
     }
 
-    /// Sends the changes that are due, or with `is_leaving` all of them.
-    pub(crate) fn send_owed(&mut self, is_leaving: bool) {
+    /// Sends the changes that are due.
+    pub(crate) fn send_owed(&mut self) {
         for (to, debt) in core::mem::take(&mut self.owed.0) {
-            if !is_leaving && debt.due.is_none_or(|due| due > self.now) {
+            if debt.due.is_none_or(|due| due > self.now) {
                 self.owed.0.insert(to, debt);
             } else if let Some(delta) = self.values_since(self.me, debt.base) {
                 let payload = compose(Kind::Own, |w| {

@@ -74,8 +74,10 @@ pub const OWED_PAUSE_MAX: Duration = Duration::from_secs(3);
 pub const DIRECT_PEERS_MAX: usize = 16;
 
 /// How many peers get news if there are more than [`DIRECT_PEERS_MAX`]. Each of them passes it on to as many others.
-/// That reaches 98 of 100 nodes; the others get it by comparing. Values are announced to as many peers again in the
-/// next round, so their news misses fewer than one node in 1,000.
+///
+/// Two are the node's neighbours in the ring of all addresses, and the others are random. So news reaches every node
+/// if all know the same members, and at most one has crashed unnoticed. If 5 % have, it misses fewer than one node in
+/// 1,000. That node gets the change by comparing.
 pub const NEWS_PEERS: usize = 4;
 
 /// How many items may wait to be sent as news. Further changes reach the peers by comparing.
@@ -169,7 +171,7 @@ pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD
 /// of news in each round. Announcing them halves its traffic.
 pub const TOLD_BYTES_MAX: usize = 256;
 
-/// The most large items that one round of news announces. It may announce as many values for the second time.
+/// The most large items that one round of news announces.
 pub const LARGE_MAX: usize = 256;
 
 /// How many requested items may not have arrived yet. Beyond that, missing entries are found by comparing, and
@@ -223,6 +225,10 @@ const _: () = assert!(
     ITEM_OVERHEAD_MAX + VALUES_BYTES_MAX + (VALUES_MAX + REMOVED_MAX) * (13 + VALUE_KEY_BYTES_MAX)
         <= VALUE_BYTES_MAX,
     "all values of a node with all removals, each with a tag, an age and two lengths, fit into a payload, too"
+);
+const _: () = assert!(
+    NEWS_PEERS <= DIRECT_PEERS_MAX,
+    "there are enough peers to choose from"
 );
 const _: () = assert!(
     2 * LARGE_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,

@@ -26,8 +26,6 @@ use crate::{
 pub(crate) struct News {
     queue: VecDeque<ItemKey>,
     queued: BTreeSet<ItemKey>,
-    /// Values that were passed on in the last round, at most [`LARGE_MAX`]. The next round announces them again.
-    again: Vec<ItemKey>,
     /// The next round of news does not begin before this time.
     quiet_until: Instant,
     /// Items that were not added because too many waited.
@@ -59,7 +57,7 @@ impl News {
     }
 
     pub(crate) fn due(&self) -> Option<Instant> {
-        (self.queue.len() + self.again.len() > 0).then_some(self.quiet_until)
+        (!self.queue.is_empty()).then_some(self.quiet_until)
     }
 
     fn pop(&mut self) {
@@ -125,8 +123,7 @@ impl SharedData {
 
     /// Sends one round of news: as much as fits into a payload.
     pub(crate) fn tell_news(&mut self) {
-        let targets = news_targets(&self.sync.peers, &mut self.rng);
-        let mut again = core::mem::take(&mut self.news.again);
+        let targets = news_targets(self.me.addr, &self.sync.peers, &mut self.rng);
         if targets.is_empty() {
             // There is no peer, and a new one will compare anyway.
             return self.news.clear();
@@ -134,7 +131,6 @@ impl SharedData {
         if !self.passes_on() && self.news.remove(&ItemKey::Values(self.me)) {
             self.owe_values(&targets);
         }
-        again.retain(|key| !self.news.has(key) && self.item(key, 0).is_some());
         let mut large = Vec::new();
         let mut has_small = false;
         let payload = compose(Kind::News, |w| {
@@ -143,9 +139,6 @@ impl SharedData {
                 let item = self.item(key, self.news_base(key));
                 if item.is_some_and(|item| item.encode(w).is_err()) {
                     break;
-                }
-                if self.passes_on() && matches!(key, ItemKey::Values(_)) {
-                    self.news.again.push(key.clone());
                 }
                 if self.passes_on() && w.len() - before > TOLD_BYTES_MAX {
                     w.truncate(before);
@@ -159,20 +152,23 @@ impl SharedData {
         for to in targets.iter().filter(|_| has_small) {
             self.outbox.push(*to, payload.clone());
         }
-        large.extend(again.iter().map(|key| self.large(key)));
         self.tell_large(&targets, &large);
-        self.news.again.truncate(LARGE_MAX);
         self.news.quiet_until = self.now + NEWS_INTERVAL;
     }
 }
 
-/// Chooses the peers that get news: all of them if they are few, otherwise some at random.
-fn news_targets(peers: &[SocketAddr], rng: &mut ChaCha8Rng) -> Vec<SocketAddr> {
+/// Chooses the peers that get news: all of them if they are few. Otherwise this node's two neighbours in the ring of
+/// all addresses, and some at random.
+///
+/// The random ones spread news fast, but alone they miss one node in 50. The ring reaches all, even if one of its nodes
+/// or paths has failed (RingCast: Voulgaris, van Steen 2007, "Hybrid Dissemination", Middleware).
+fn news_targets(me: SocketAddr, peers: &[SocketAddr], rng: &mut ChaCha8Rng) -> Vec<SocketAddr> {
     if peers.len() <= DIRECT_PEERS_MAX {
         return peers.to_vec();
     }
-    let mut places = BTreeSet::new();
-    while places.len() < NEWS_PEERS.min(peers.len()) {
+    let next = peers.partition_point(|peer| *peer < me) + peers.len();
+    let mut places = BTreeSet::from([next - 1, next].map(|place| place % peers.len()));
+    while places.len() < NEWS_PEERS {
         places.insert(rng.random_range(0..peers.len()));
     }
     let places = places.into_iter();

@@ -101,6 +101,16 @@ impl World {
             .expect("there is room");
     }
 
+    fn share(&mut self, key: &str) {
+        let set = |at: &mut At<'_>| {
+            let value = Bytes::from("some value");
+            at.endpoint
+                .change_shared(at.now, |shared, now| shared.set(now, key, value))
+        };
+        let written = self.sim.with(self.ids[0], set);
+        written.expect("it runs").expect("there is room");
+    }
+
     /// As much as it may have, in four values of which one is short.
     fn fill(&mut self, node: NodeId) {
         self.set(node, "load", &[0; 4]);
@@ -318,6 +328,8 @@ struct Load {
     is_steady: bool,
     loss: f64,
     latency: Option<Duration>,
+    /// Shared entries beside the values. They do not change.
+    entries: u32,
 }
 
 impl Load {
@@ -331,7 +343,10 @@ impl Load {
         let mut world = World::new(seed, self.nodes as usize, conditions);
         self.write(&mut world, 0);
         world.until_all_know_all(ALL_KNOWN_WITHIN);
-        world.sim.run_for(10 * SECOND);
+        (0..self.entries).for_each(|number| world.share(&format!("entry {number}")));
+        world
+            .sim
+            .run_for(if self.entries > 0 { 40 } else { 10 } * SECOND);
         let (_, before) = world.sent();
         (1..=SECONDS).for_each(|second| self.write(&mut world, second));
         world.until_all_know_all(ALL_KNOWN_WITHIN);
@@ -358,19 +373,26 @@ fn traffic_stays_bounded_however_the_keys_are_set_and_however_bad_the_network_is
     // Each case: the fields of `Load`, the number of seeds, and the most bytes for each delivery on average. The bounds
     // are what a protocol needs that announces each change above 1,000 bytes, and sends it only when asked.
     let cases = [
-        ((2, 2, 4, false, 0.0, None), 10, 4_770),
-        ((2, 2, 4, false, 0.05, None), 20, 5_060),
-        ((2, 2, 4, false, 0.3, None), 20, 7_689),
-        ((3, 3, 4, false, 0.2, None), 10, 6_428),
-        ((2, 2, 64, true, 0.0, None), 3, 5_722),
-        ((5, 5, 4, false, 0.1, far), 3, 5_290),
-        ((3, 3, 64, true, 0.2, very_far), 6, 12_997),
-        ((3, 3, 2, true, 0.2, very_far), 10, 5_402),
-        ((20, 20, 1, false, 0.05, far), 1, 5_105),
-        ((20, 2, 64, true, 0.2, None), 1, 24_887),
-        ((20, 4, 4, true, 0.1, far), 1, 6_896),
+        ((2, 2, 4, false, 0.0, None, 0), 10, 4_770),
+        ((2, 2, 4, false, 0.05, None, 0), 20, 5_060),
+        ((2, 2, 4, false, 0.3, None, 0), 20, 7_689),
+        ((3, 3, 4, false, 0.2, None, 0), 10, 6_428),
+        ((2, 2, 64, true, 0.0, None, 0), 3, 5_722),
+        ((5, 5, 4, false, 0.1, far, 0), 3, 5_290),
+        ((3, 3, 64, true, 0.2, very_far, 0), 6, 12_997),
+        ((3, 3, 2, true, 0.2, very_far, 0), 10, 5_402),
+        ((20, 20, 1, false, 0.05, far, 0), 1, 5_105),
+        ((20, 2, 64, true, 0.2, None, 0), 1, 24_887),
+        ((20, 4, 4, true, 0.1, far, 0), 1, 6_896),
+        ((20, 2, 64, true, 0.0, None, 0), 1, 16_335),
+        ((20, 3, 1, false, 0.2, very_far, 0), 4, 5_857),
+        ((20, 3, 1, false, 0.3, very_far, 0), 8, 5_079),
+        ((20, 3, 4, true, 0.3, very_far, 0), 4, 5_734),
+        ((3, 1, 4, false, 0.2, far, 1_000), 10, 6_597),
+        ((5, 1, 64, true, 0.1, far, 1_000), 4, 7_558),
+        ((20, 3, 4, false, 0.1, far, 1_000), 2, 5_999),
     ];
-    for ((nodes, writers, keys, is_steady, loss, latency), seeds, max) in cases {
+    for ((nodes, writers, keys, is_steady, loss, latency, entries), seeds, max) in cases {
         let load = Load {
             nodes,
             writers,
@@ -378,10 +400,29 @@ fn traffic_stays_bounded_however_the_keys_are_set_and_however_bad_the_network_is
             is_steady,
             loss,
             latency,
+            entries,
         };
         let each = (0..seeds).map(|seed| load.bytes_per_delivery(seed));
         let bytes = each.sum::<u64>() / seeds;
         println!("{load:?}: {bytes} bytes for each delivery");
         assert!(bytes <= max, "{load:?}: {bytes} bytes");
+    }
+}
+
+#[test]
+fn at_10_percent_loss_news_reaches_100_nodes_without_waiting_for_a_comparison() {
+    let mut world = World::new(2, 100, Conditions::LAN.with_loss(0.1));
+    world.until_all_know_all(ALL_KNOWN_WITHIN);
+    world.sim.run_for(10 * SECOND);
+    for (node, len) in world
+        .ids
+        .clone()
+        .into_iter()
+        .step_by(3)
+        .zip([4, 2_000].into_iter().cycle())
+    {
+        world.set(node, "load", &vec![1; len]);
+        world.sim.run_for(SECOND);
+        assert!(world.all_know(node), "{len} bytes of {node:?}");
     }
 }

@@ -24,18 +24,28 @@ fn a_write_is_everywhere_at_once_in_a_small_cluster() {
 }
 
 #[test]
-fn in_a_large_cluster_news_reaches_nearly_all_and_comparing_the_rest() {
+fn in_a_large_cluster_news_reaches_all_and_each_passes_it_on_once() {
     let mut net = Net::new(2, 100);
     net.run(30 * SECOND);
     let before = net.payloads;
     net.set(0, "k", "v");
     net.run(SECOND);
     let reached = (0..100).filter(|node| net.nodes[*node].as_ref().unwrap().get("k").is_some());
-    let reached = reached.count();
-    assert!(reached >= 90, "{reached} of 100");
+    assert_eq!(reached.count(), 100);
     let most = u64::try_from(limits::NEWS_PEERS * 100).unwrap() + 100;
     assert!(net.payloads - before <= most, "each passes it on once");
-    net.converge(30 * SECOND);
+}
+
+#[test]
+fn news_reaches_all_although_a_node_has_crashed_unnoticed() {
+    let mut net = Net::new(2, 200);
+    net.run(30 * SECOND);
+    net.nodes[77] = None;
+    for round in 0..10 {
+        net.set(round * 20, "k", &round.to_string());
+        net.run(SECOND / 2);
+        assert!(net.are_equal(), "round {round}");
+    }
 }
 
 #[test]

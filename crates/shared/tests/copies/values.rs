@@ -235,19 +235,27 @@ fn what_is_large_goes_to_each_node_about_once_and_a_small_change_stays_small() {
 
 #[test]
 fn news_of_values_misses_fewer_than_one_node_in_a_thousand() {
-    const ROUNDS: usize = 100;
-    let mut net = Net::new(11, 60);
-    net.run(10 * SECOND);
-    let mut missed = 0;
-    for round in 0..ROUNDS {
-        net.set_value(round % 60, "load", round.to_string());
-        net.run(SECOND * 3 / 4);
-        let owner = net.process(round % 60);
-        let own = of(net.at(round % 60), owner);
-        let copies = net.nodes.iter().flatten();
-        missed += copies.filter(|copy| of(copy, owner) != own).count();
+    for crashed in [0, 3] {
+        let (mut missed, mut receivers) = (0, 0);
+        for seed in 0..20 {
+            let mut net = Net::new(seed, 60);
+            net.run(10 * SECOND);
+            // Their peers do not notice.
+            let mut rng = ChaCha8Rng::seed_from_u64(seed);
+            (0..crashed).for_each(|_| net.nodes[rng.random_range(0..60)] = None);
+            for node in (0..60).step_by(6) {
+                if net.nodes[node].is_none() {
+                    continue;
+                }
+                net.set_value(node, "load", "1");
+                net.run(SECOND * 3 / 4);
+                let (owner, copies) = (net.process(node), net.nodes.iter().flatten());
+                receivers += copies.clone().count() - 1;
+                missed += copies.filter(|copy| of(copy, owner).is_empty()).count();
+            }
+        }
+        assert!(missed * 1_000 < receivers, "{missed} of {receivers}");
     }
-    assert!(missed * 1_000 < ROUNDS * 59, "{missed} missed it");
 }
 
 #[test]

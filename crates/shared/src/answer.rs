@@ -12,7 +12,7 @@ use crate::{
     data::SharedData,
     digest::{BUCKETS, Hashes, Range, VALUE_BUCKETS},
     item::ItemKey,
-    limits::{ANSWER_ITEMS_MAX, ANSWER_PAYLOADS_MAX, LARGE_MAX},
+    limits::{ANNOUNCED_MAX, ANSWER_ITEMS_MAX, ANSWER_PAYLOADS_MAX},
 };
 
 /// The items that a peer lacks.
@@ -82,15 +82,16 @@ impl SharedData {
     /// Takes values out of an answer, and only announces them. Values change often, so their news may be on its way to
     /// the peer. A joining peer must get them with the answer, because its copy is complete after that.
     fn announce_values(&mut self, to: SocketAddr, missing: &mut Missing) {
-        let mut large = Vec::new();
+        let mut announced = Vec::new();
         missing.items.retain(|(_, key, since)| {
-            let is_announced = matches!(key, ItemKey::Values(_)) && large.len() < 2 * LARGE_MAX;
+            let is_announced = matches!(key, ItemKey::Values(_)) && announced.len() < ANNOUNCED_MAX;
             if is_announced && !self.will_tell(to, key) {
-                large.extend(Some(self.large(key)).filter(|(_, version)| version > since));
+                announced
+                    .extend(Some(self.announcement(key)).filter(|(_, version)| version > since));
             }
             !is_announced
         });
-        self.tell_large(&[to], &large);
+        self.announce(&[to], &announced);
     }
 
     /// Sends a peer the items that it names, unless it has them in the same state.

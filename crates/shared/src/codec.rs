@@ -1,21 +1,21 @@
 //! The format of the payloads that copies exchange.
 //!
 //! ```text
-//! items   (0): number u32 | part u8 | floor varint | item …
-//! root    (1): number u32 | flags u8 (1: asks back) | floor varint | hash of data u64 | hash of values u64
-//! buckets (2): number u32 | flags u8 (1: the data differs) | floor varint | (bucket u8, hash u64) …
-//!              Empty buckets are left out. Without the flag, so are all but those of values.
-//! summary (3): number u32 | flags u8 (1: the copy is complete) | range …
-//!              range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
-//! done    (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64
-//! offer   (5): number u32
-//! copied  (6): number u32
-//! large   (7): (hash of name u64, time or version varint) …
-//! who     (8): process …
-//! seen    (9): (process, seconds since it was seen u8) …
-//! news   (10): item …
-//! want   (11): (hash of name u64, hash of the known state u64, or 0) …
-//! own    (12): generation u64 | delta of the sender's values
+//! items    (0): number u32 | part u8 | floor varint | item …
+//! root     (1): number u32 | flags u8 (1: asks back) | floor varint | hash of data u64 | hash of values u64
+//! buckets  (2): number u32 | flags u8 (1: the data differs) | floor varint | (bucket u8, hash u64) …
+//!               Empty buckets are left out. Without the flag, so are all but those of values.
+//! summary  (3): number u32 | flags u8 (1: the copy is complete) | range …
+//!               range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
+//! done     (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64
+//! offer    (5): number u32
+//! copied   (6): number u32
+//! announce (7): (hash of name u64, time or version varint) …
+//! who      (8): process …
+//! seen     (9): (process, seconds since it was seen u8) …
+//! news    (10): item …
+//! want    (11): (hash of name u64, hash of the known state u64, or 0) …
+//! own     (12): generation u64 | delta of the sender's values
 //!
 //! item = 6 | process | delta
 //!      | tag u8 (0 removed, 1 value, 2 share, 3 folded, 4 ephemeral value, 5 ended) | name: length varint, UTF-8
@@ -61,7 +61,7 @@ pub(crate) enum Kind {
     Done = 4,
     Offer = 5,
     Copied = 6,
-    Large = 7,
+    Announce = 7,
     Who = 8,
     Seen = 9,
     News = 10,
@@ -74,7 +74,8 @@ impl Kind {
         #[allow(clippy::enum_glob_use, reason = "the list names every kind")]
         use Kind::*;
         let all = [
-            Items, Root, Buckets, Summary, Done, Offer, Copied, Large, Who, Seen, News, Want, Own,
+            Items, Root, Buckets, Summary, Done, Offer, Copied, Announce, Who, Seen, News, Want,
+            Own,
         ];
         r.one_of("shared kind", 0, &all)
     }

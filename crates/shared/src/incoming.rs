@@ -13,7 +13,7 @@ use crate::{
     item::Item,
     limits::{ANSWER_PAYLOADS_MAX, PAYLOAD_BYTES_MAX},
     value_set::Delta,
-    wanted::Large,
+    wanted::Announcement,
 };
 
 impl SharedData {
@@ -48,7 +48,7 @@ impl SharedData {
             Kind::Done => self.on_done(from, &mut r)?,
             Kind::Offer => self.on_offer(from, &mut r)?,
             Kind::Copied => self.on_copied(&mut r)?,
-            Kind::Large => self.on_large(from, &mut r)?,
+            Kind::Announce => self.on_announce(from, &mut r)?,
             Kind::Who => self.on_who(from, &mut r)?,
             Kind::Seen => self.on_seen(&mut r)?,
             Kind::News => self.merge_items(from, &mut r, self.passes_on())?,
@@ -95,7 +95,7 @@ impl SharedData {
 
     /// Merges an item. With `passes_on` it becomes news of this node, if it is new. If it builds on a change that has
     /// not arrived, returns what to ask for.
-    fn merge_item(&mut self, item: Item, passes_on: bool) -> Option<Large> {
+    fn merge_item(&mut self, item: Item, passes_on: bool) -> Option<Announcement> {
         let key = item.key();
         let lacking = match &item {
             Item::Values(process, delta) if self.has_gap(*process, delta) => Some(delta.version),

@@ -171,8 +171,8 @@ pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD
 /// of news in each round. Announcing them halves its traffic.
 pub const TOLD_BYTES_MAX: usize = 256;
 
-/// The most large items that one round of news announces.
-pub const LARGE_MAX: usize = 256;
+/// The most items that one payload announces or asks for.
+pub const ANNOUNCED_MAX: usize = 512;
 
 /// How many requested items may not have arrived yet. Beyond that, missing entries are found by comparing, and
 /// changes of values may be asked for more than once.
@@ -231,8 +231,8 @@ const _: () = assert!(
     "there are enough peers to choose from"
 );
 const _: () = assert!(
-    2 * LARGE_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,
-    "one payload asks for all that another one tells of"
+    ANNOUNCED_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,
+    "one payload asks for all that another one announces"
 );
 const _: () = assert!(
     BYTES_DEFAULT <= BYTES_MAX

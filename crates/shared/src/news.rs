@@ -16,7 +16,7 @@ use crate::{
     data::SharedData,
     item::ItemKey,
     limits::{
-        DIRECT_PEERS_MAX, GATHERED_FOR, LARGE_MAX, NEWS_INTERVAL, NEWS_MAX, NEWS_PEERS,
+        ANNOUNCED_MAX, DIRECT_PEERS_MAX, GATHERED_FOR, NEWS_INTERVAL, NEWS_MAX, NEWS_PEERS,
         TOLD_BYTES_MAX,
     },
 };
@@ -131,10 +131,15 @@ impl SharedData {
         if !self.passes_on() && self.news.remove(&ItemKey::Values(self.me)) {
             self.owe_values(&targets);
         }
-        let mut large = Vec::new();
+        let mut announced = Vec::new();
         let mut has_small = false;
         let payload = compose(Kind::News, |w| {
-            while let Some(key) = self.news.queue.front().filter(|_| large.len() < LARGE_MAX) {
+            while let Some(key) = self
+                .news
+                .queue
+                .front()
+                .filter(|_| announced.len() < ANNOUNCED_MAX)
+            {
                 let before = w.len();
                 let item = self.item(key, self.news_base(key));
                 if item.is_some_and(|item| item.encode(w).is_err()) {
@@ -142,7 +147,7 @@ impl SharedData {
                 }
                 if self.passes_on() && w.len() - before > TOLD_BYTES_MAX {
                     w.truncate(before);
-                    large.push(self.large(key));
+                    announced.push(self.announcement(key));
                 }
                 has_small |= w.len() > before;
                 self.news.pop();
@@ -152,7 +157,7 @@ impl SharedData {
         for to in targets.iter().filter(|_| has_small) {
             self.outbox.push(*to, payload.clone());
         }
-        self.tell_large(&targets, &large);
+        self.announce(&targets, &announced);
         self.news.quiet_until = self.now + NEWS_INTERVAL;
     }
 }
@@ -171,8 +176,6 @@ fn news_targets(me: SocketAddr, peers: &[SocketAddr], rng: &mut ChaCha8Rng) -> V
     while places.len() < NEWS_PEERS {
         places.insert(rng.random_range(0..peers.len()));
     }
-    let places = places.into_iter();
-    places
-        .filter_map(|place| peers.get(place).copied())
-        .collect()
+    let chosen = places.into_iter().filter_map(|place| peers.get(place));
+    chosen.copied().collect()
 }

@@ -1,10 +1,13 @@
-//! Large items are only announced if peers pass news on, because each node would get them several times. Values are
-//! also announced in answers. A node that lacks an announced item asks one peer for it. If a later version is
-//! announced meanwhile, it asks for that one after the answer. Asking at once would fetch the same changes twice.
+//! Announcing items, and asking for them.
+//!
+//! Where peers pass news on, an item above [`TOLD_BYTES_MAX`](crate::limits::TOLD_BYTES_MAX) is only announced, because
+//! each node would get it several times. Values are also announced in answers. A node that lacks an announced item asks
+//! one peer for it. If a later version is announced meanwhile, it asks for that one after the answer. Asking at once
+//! would fetch the same changes twice.
 //!
 //! ```text
 //!  has it                                 lacks it
-//!    │ large {hash of its name, version} ───► │
+//!    │ announce {hash of its name, version} ► │
 //!    │ ◄──── want {hash of its name, state} ─ │
 //!    │ news ────────────────────────────────► merge, tell others that it is there
 //! ```
@@ -19,12 +22,12 @@ use crate::{
     data::SharedData,
     digest::{VALUE_BUCKETS, bucket_of},
     item::ItemKey,
-    limits::{LARGE_MAX, WANT_PATIENCE, WANTED_MAX},
+    limits::{ANNOUNCED_MAX, WANT_PATIENCE, WANTED_MAX},
     value_set::ValueSet,
 };
 
 /// The hash of an item's name, and a number for its state that grows with each change.
-pub(crate) type Large = (u64, u64);
+pub(crate) type Announcement = (u64, u64);
 
 /// The items that this node has asked for, by the hashes of their names.
 #[derive(Debug, Default)]
@@ -43,7 +46,7 @@ struct Want {
 impl Wanted {
     /// Returns whether to ask for an item, and adds it if so. If there is no room, only values are asked for, because
     /// comparing does not bring them either.
-    fn add(&mut self, now: Instant, from: SocketAddr, (name, version): Large) -> bool {
+    fn add(&mut self, now: Instant, from: SocketAddr, (name, version): Announcement) -> bool {
         if let Some(want) = self.0.get_mut(&name).filter(|want| now < want.until) {
             want.latest = want.latest.max((version, from));
             return false;
@@ -53,22 +56,19 @@ impl Wanted {
         }
         let has_room = self.0.len() < WANTED_MAX;
         if has_room {
-            let (until, latest) = (now + WANT_PATIENCE, (version, from));
-            self.0.insert(
-                name,
-                Want {
-                    version,
-                    until,
-                    latest,
-                },
-            );
+            let want = Want {
+                version,
+                until: now + WANT_PATIENCE,
+                latest: (version, from),
+            };
+            self.0.insert(name, want);
         }
         has_room || bucket_of(name) < VALUE_BUCKETS
     }
 
     /// Ends the want of an item if the version that has arrived fulfils it. Returns a later version that was announced
     /// meanwhile, and by which peer.
-    fn end(&mut self, (name, arrived): Large) -> Option<(u64, SocketAddr)> {
+    fn end(&mut self, (name, arrived): Announcement) -> Option<(u64, SocketAddr)> {
         self.0.get(&name).filter(|want| want.version <= arrived)?;
         let latest = self.0.remove(&name)?.latest;
         (latest.0 > arrived).then_some(latest)
@@ -76,7 +76,7 @@ impl Wanted {
 }
 
 impl SharedData {
-    pub(crate) fn large(&self, key: &ItemKey) -> Large {
+    pub(crate) fn announcement(&self, key: &ItemKey) -> Announcement {
         let version = match key {
             ItemKey::Entry(key) => self.entries.get(key).map(|slot| slot.version.time.0),
             ItemKey::Values(process) => self.values_of(*process).map(ValueSet::version),
@@ -86,12 +86,12 @@ impl SharedData {
         (key.hash(), version.unwrap_or_default())
     }
 
-    pub(crate) fn tell_large(&mut self, targets: &[SocketAddr], large: &[Large]) {
-        if large.is_empty() {
+    pub(crate) fn announce(&mut self, targets: &[SocketAddr], announced: &[Announcement]) {
+        if announced.is_empty() {
             return;
         }
-        let payload = compose(Kind::Large, |w| {
-            large.iter().try_for_each(|(name, version)| {
+        let payload = compose(Kind::Announce, |w| {
+            announced.iter().try_for_each(|(name, version)| {
                 w.u64(*name)?;
                 w.varint(VarInt::ZERO.saturating_add(*version))
             })
@@ -101,12 +101,12 @@ impl SharedData {
         }
     }
 
-    pub(crate) fn on_large(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
+    pub(crate) fn on_announce(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
             let (name, version) = (r.u64("shared name")?, r.varint("shared version")?.get());
             let known = self.digest.range(name, name).next();
-            if known.is_none_or(|(_, key)| self.large(key).1 < version) {
+            if known.is_none_or(|(_, key)| self.announcement(key).1 < version) {
                 lacking.insert((name, version));
             }
         }
@@ -116,15 +116,15 @@ impl SharedData {
 
     /// Notes that a new state of an item has arrived. Asks again if a later one was announced meanwhile.
     pub(crate) fn end_want(&mut self, key: &ItemKey) {
-        if let Some((version, from)) = self.wanted.end(self.large(key)) {
+        if let Some((version, from)) = self.wanted.end(self.announcement(key)) {
             self.ask_for(from, BTreeSet::from([(key.hash(), version)]));
         }
     }
 
     /// Asks for items, unless they are awaited from another peer.
-    pub(crate) fn ask_for(&mut self, from: SocketAddr, lacking: BTreeSet<Large>) {
-        let lacking = lacking.into_iter().take(2 * LARGE_MAX);
-        let wanted = lacking.filter(|large| self.wanted.add(self.now, from, *large));
+    pub(crate) fn ask_for(&mut self, from: SocketAddr, lacking: BTreeSet<Announcement>) {
+        let lacking = lacking.into_iter().take(ANNOUNCED_MAX);
+        let wanted = lacking.filter(|item| self.wanted.add(self.now, from, *item));
         let names: BTreeSet<u64> = wanted.map(|(name, _)| name).collect();
         if names.is_empty() {
             return;

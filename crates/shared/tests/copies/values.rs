@@ -6,7 +6,7 @@ use bytes::Bytes;
 use hobnob_shared::{
     Config, Event, Process, SharedData, ValueError, ValueSet,
     limits::{
-        LARGE_MAX, OWED_PAUSE_MAX, REMOVED_MAX, STRANGERS_MAX, SYNC_INTERVAL, TOLD_BYTES_MAX,
+        ANNOUNCED_MAX, OWED_PAUSE_MAX, REMOVED_MAX, STRANGERS_MAX, SYNC_INTERVAL, TOLD_BYTES_MAX,
         VALUE_KEY_BYTES_MAX, VALUES_BYTES_MAX, VALUES_MAX, WANTED_MAX,
     },
 };
@@ -415,8 +415,8 @@ fn announcements_of_items_that_do_not_exist_do_not_keep_values_from_being_repair
     net.run(SECOND);
     net.loss = 0.0;
     for _ in 0..200 {
-        for first in (0..WANTED_MAX as u64).step_by(LARGE_MAX) {
-            let names = (first..).take(LARGE_MAX).map(u64::to_be_bytes);
+        for first in (0..WANTED_MAX as u64).step_by(ANNOUNCED_MAX) {
+            let names = (first..).take(ANNOUNCED_MAX).map(u64::to_be_bytes);
             let items = names.flat_map(|name| name.into_iter().chain([1]));
             let (now, payload) = (net.now, Vec::from_iter([7].into_iter().chain(items)));
             for node in [1, 2] {

@@ -13,7 +13,7 @@ use crate::{
     item::Item,
     limits::{ANSWER_PAYLOADS_MAX, PAYLOAD_BYTES_MAX},
     value_set::Delta,
-    wanted::Announcement,
+    wanted::Lacking,
 };
 
 impl SharedData {
@@ -78,8 +78,8 @@ impl SharedData {
         let addr = SocketAddr::new(from.ip(), from.port());
         let item = Item::Values(Process { addr, generation }, Delta::read(r)?);
         r.finish("shared own")?;
-        let lacking = self.merge_item(item, self.passes_on());
-        self.ask_for(from, lacking.into_iter().collect());
+        let lacking = self.merge_item(from, item, self.passes_on());
+        self.ask_for(lacking);
         Ok(())
     }
 
@@ -87,28 +87,28 @@ impl SharedData {
     fn merge_items(&mut self, from: SocketAddr, r: &mut Reader<'_>, passes_on: bool) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
-            lacking.extend(self.merge_item(Item::decode(r)?, passes_on));
+            lacking.extend(self.merge_item(from, Item::decode(r)?, passes_on));
         }
-        self.ask_for(from, lacking);
+        self.ask_for(lacking);
         Ok(())
     }
 
-    /// Merges an item. With `passes_on` it becomes news of this node, if it is new. If it builds on a change that has
-    /// not arrived, returns what to ask for.
-    fn merge_item(&mut self, item: Item, passes_on: bool) -> Option<Announcement> {
+    /// Merges an item. With `passes_on` it becomes news of this node, if it is new. Returns what to ask for: changes
+    /// that the item builds on, or a later version that was announced while it was on its way.
+    fn merge_item(&mut self, from: SocketAddr, item: Item, passes_on: bool) -> Option<Lacking> {
         let key = item.key();
-        let lacking = match &item {
-            Item::Values(process, delta) if self.has_gap(*process, delta) => Some(delta.version),
-            _ => None,
-        };
+        if let Item::Values(process, delta) = &item
+            && self.has_gap(*process, delta)
+        {
+            return Some((from, (key.hash(), delta.version)));
+        }
         if self.merge(item) {
             self.stats.items_merged += 1;
-            self.end_want(&key);
             if passes_on {
                 self.news.add(key.clone());
             }
         }
-        lacking.map(|version| (key.hash(), version))
+        self.wanted.end(self.announcement(&key))
     }
 
     /// Returns this copy's floor as it is sent. It is 0, and takes one byte, unless entries were ever dropped.

@@ -172,7 +172,7 @@ pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD
 pub const TOLD_BYTES_MAX: usize = 256;
 
 /// The most items that one payload announces or asks for.
-pub const ANNOUNCED_MAX: usize = 512;
+pub const ANNOUNCED_MAX: usize = 256;
 
 /// How many requested items may not have arrived yet. Beyond that, missing entries are found by comparing, and
 /// changes of values may be asked for more than once.

@@ -105,6 +105,7 @@ impl SharedData {
         }
         self.outbox.discard(addr);
         self.owed.forget(addr);
+        self.wanted.forget(addr);
         self.sync.leavers.remove(&addr);
         self.sync.next.remove(&addr);
         if self.sync.ask.as_ref().is_some_and(|ask| ask.with == addr) {
@@ -145,7 +146,8 @@ impl SharedData {
                 if item.is_some_and(|item| item.encode(w).is_err()) {
                     break;
                 }
-                if self.passes_on() && w.len() - before > TOLD_BYTES_MAX {
+                let has_version = matches!(key, ItemKey::Entry(_) | ItemKey::Values(_));
+                if has_version && self.passes_on() && w.len() - before > TOLD_BYTES_MAX {
                     w.truncate(before);
                     announced.push(self.announcement(key));
                 }

@@ -29,6 +29,9 @@ use crate::{
 /// The hash of an item's name, and a number for its state that grows with each change.
 pub(crate) type Announcement = (u64, u64);
 
+/// A peer, and an item that it has and this node lacks.
+pub(crate) type Lacking = (SocketAddr, Announcement);
+
 /// The items that this node has asked for, by the hashes of their names.
 #[derive(Debug, Default)]
 pub(crate) struct Wanted(BTreeMap<u64, Want>);
@@ -44,8 +47,8 @@ struct Want {
 }
 
 impl Wanted {
-    /// Returns whether to ask for an item, and adds it if so. If there is no room, only values are asked for, because
-    /// comparing does not bring them either.
+    /// Returns whether to ask for an item, and adds it if so. If the table is full, values are still asked for, because
+    /// a comparison would only announce them again. Entries are left to the comparison.
     fn add(&mut self, now: Instant, from: SocketAddr, (name, version): Announcement) -> bool {
         if let Some(want) = self.0.get_mut(&name).filter(|want| now < want.until) {
             want.latest = want.latest.max((version, from));
@@ -66,12 +69,17 @@ impl Wanted {
         has_room || bucket_of(name) < VALUE_BUCKETS
     }
 
-    /// Ends the want of an item if the version that has arrived fulfils it. Returns a later version that was announced
-    /// meanwhile, and by which peer.
-    fn end(&mut self, (name, arrived): Announcement) -> Option<(u64, SocketAddr)> {
-        self.0.get(&name).filter(|want| want.version <= arrived)?;
-        let latest = self.0.remove(&name)?.latest;
-        (latest.0 > arrived).then_some(latest)
+    /// Stops waiting for an item if this node has the version that it asked for, or a later one. Returns a still later
+    /// version that was announced meanwhile.
+    pub(crate) fn end(&mut self, (name, known): Announcement) -> Option<Lacking> {
+        self.0.get(&name).filter(|want| want.version <= known)?;
+        let (version, from) = self.0.remove(&name)?.latest;
+        (version > known).then_some((from, (name, version)))
+    }
+
+    /// Stops waiting for the items whose latest versions a peer has announced.
+    pub(crate) fn forget(&mut self, peer: SocketAddr) {
+        self.0.retain(|_, want| want.latest.1 != peer);
     }
 }
 
@@ -80,7 +88,7 @@ impl SharedData {
         let version = match key {
             ItemKey::Entry(key) => self.entries.get(key).map(|slot| slot.version.time.0),
             ItemKey::Values(process) => self.values_of(*process).map(ValueSet::version),
-            // These items are small.
+            // Items of counters are never announced.
             ItemKey::Share(_) | ItemKey::Folded(_) => None,
         };
         (key.hash(), version.unwrap_or_default())
@@ -107,35 +115,30 @@ impl SharedData {
             let (name, version) = (r.u64("shared name")?, r.varint("shared version")?.get());
             let known = self.digest.range(name, name).next();
             if known.is_none_or(|(_, key)| self.announcement(key).1 < version) {
-                lacking.insert((name, version));
+                lacking.insert((from, (name, version)));
             }
         }
-        self.ask_for(from, lacking);
+        self.ask_for(lacking);
         Ok(())
     }
 
-    /// Notes that a new state of an item has arrived. Asks again if a later one was announced meanwhile.
-    pub(crate) fn end_want(&mut self, key: &ItemKey) {
-        if let Some((version, from)) = self.wanted.end(self.announcement(key)) {
-            self.ask_for(from, BTreeSet::from([(key.hash(), version)]));
+    /// Asks for items, unless they are awaited already. Each peer gets one payload.
+    pub(crate) fn ask_for(&mut self, lacking: impl IntoIterator<Item = Lacking>) {
+        let mut by_peer = BTreeMap::<SocketAddr, BTreeSet<u64>>::new();
+        for (from, item) in lacking.into_iter().take(ANNOUNCED_MAX) {
+            if self.wanted.add(self.now, from, item) {
+                by_peer.entry(from).or_default().insert(item.0);
+            }
         }
-    }
-
-    /// Asks for items, unless they are awaited from another peer.
-    pub(crate) fn ask_for(&mut self, from: SocketAddr, lacking: BTreeSet<Announcement>) {
-        let lacking = lacking.into_iter().take(ANNOUNCED_MAX);
-        let wanted = lacking.filter(|item| self.wanted.add(self.now, from, *item));
-        let names: BTreeSet<u64> = wanted.map(|(name, _)| name).collect();
-        if names.is_empty() {
-            return;
+        for (to, names) in by_peer {
+            let payload = compose(Kind::Want, |w| {
+                names.iter().try_for_each(|name| {
+                    let known = self.digest.range(*name, *name).next();
+                    w.u64(*name)?;
+                    w.u64(known.map_or(0, |((_, state), _)| state))
+                })
+            });
+            self.outbox.push(to, payload);
         }
-        let payload = compose(Kind::Want, |w| {
-            names.iter().try_for_each(|name| {
-                let known = self.digest.range(*name, *name).next();
-                w.u64(*name)?;
-                w.u64(known.map_or(0, |((_, state), _)| state))
-            })
-        });
-        self.outbox.push(from, payload);
     }
 }

@@ -49,6 +49,17 @@ fn news_reaches_all_although_a_node_has_crashed_unnoticed() {
 }
 
 #[test]
+fn each_change_of_a_counter_with_the_longest_name_is_news() {
+    let mut net = Net::new(2, 40);
+    net.run(30 * SECOND);
+    for round in 0..3 {
+        net.add(0, &"n".repeat(limits::KEY_BYTES_MAX), 1);
+        net.run(SECOND / 2);
+        assert!(net.are_equal(), "round {round}");
+    }
+}
+
+#[test]
 fn whoever_misses_the_news_compares() {
     let mut net = Net::new(3, 5);
     net.loss = 1.0;

@@ -405,6 +405,49 @@ fn a_late_change_does_not_end_the_wait_for_a_later_one() {
     assert_eq!(deliver(&a, &mut b, &third, WANT), None, "it waits already");
 }
 
+/// Sets entries that are announced, and returns the announcement.
+fn write(copy: &mut SharedData, second: u32, keys: &[&str]) -> Bytes {
+    let now = NOW + second * SECOND;
+    // This change takes the round of news, so the others share the next one.
+    copy.add(now, "writes", 1).unwrap();
+    for key in keys {
+        copy.set(now, key, vec![1; 1_000].into()).unwrap();
+    }
+    copy.handle_timeout(now + SECOND / 10);
+    sent(copy, ANNOUNCE).expect("the changes are news")
+}
+
+#[test]
+fn an_answer_that_is_outdated_by_then_ends_the_wait_too() {
+    let (mut a, mut b) = two_of_many();
+    let first = write(&mut a, 21, &["k"]);
+    b.handle_timeout(NOW + 21 * SECOND);
+    let want = deliver(&a, &mut b, &first, WANT).expect("it asks");
+    let answer = deliver(&b, &mut a, &want, NEWS).expect("it answers");
+    write(&mut b, 22, &["k"]);
+    deliver(&a, &mut b, &answer, WANT);
+    let later = write(&mut a, 23, &["k"]);
+    assert!(deliver(&a, &mut b, &later, WANT).is_some());
+}
+
+#[test]
+fn later_versions_are_asked_for_in_one_payload_and_not_from_a_peer_that_is_down() {
+    for (is_down, wants) in [(false, 1), (true, 0)] {
+        let (mut a, mut b) = two_of_many();
+        let first = write(&mut a, 21, &["k", "l", "m"]);
+        let want = deliver(&a, &mut b, &first, WANT).expect("it asks");
+        let answer = deliver(&b, &mut a, &want, NEWS).expect("it answers");
+        let (later, other) = (write(&mut a, 22, &["k", "l", "m"]), process(2, 1).addr);
+        b.handle_payload(NOW, other, &later).unwrap();
+        if is_down {
+            b.peer_down(NOW, other);
+        }
+        b.handle_payload(NOW, a.me().addr, &answer).unwrap();
+        let all = std::iter::from_fn(|| b.poll_transmit());
+        assert_eq!(all.filter(|it| it.payload[0] == WANT).count(), wants);
+    }
+}
+
 #[test]
 fn announcements_of_items_that_do_not_exist_do_not_keep_values_from_being_repaired() {
     let mut net = Net::new(13, 3);

@@ -51,6 +51,7 @@ impl SharedData {
         let payload = compose(Kind::Buckets, |w| {
             w.u32(number)?;
             w.u8(data_differs.into())?;
+            w.u8(self.is_synced().into())?;
             w.varint(self.floor())?;
             let buckets = (0..=u8::MAX).zip(self.digest.buckets()).take(count);
             let mut used = buckets.filter(|(_, hash)| **hash != 0);

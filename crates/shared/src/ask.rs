@@ -34,6 +34,9 @@ pub(crate) struct Ask {
     pub(crate) has_learnt: bool,
     /// Whether an item of the peer was refused, because its time is too far ahead.
     pub(crate) lacks_some: bool,
+    /// Whether the peer's copy has been complete since its first answer. If it became complete later, it may have got
+    /// items in parts that are not compared.
+    is_synced: bool,
     /// The number of the last question. Answers with another number are ignored.
     number: u32,
     /// The parts of the hash space in which the copies differ.
@@ -50,14 +53,13 @@ pub(crate) struct Ask {
 struct End {
     parts: u8,
     through: u64,
-    is_synced: bool,
 }
 
 /// How a comparison with a peer ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asked {
     /// This node has all that the peer had, except for announced values. `is_synced` is true if the peer's own
-    /// copy is complete.
+    /// copy was complete all the time.
     All { is_synced: bool },
     /// The peer did not answer in time.
     Silent,
@@ -77,6 +79,7 @@ impl SharedData {
             data_differs: false,
             has_learnt: false,
             lacks_some: false,
+            is_synced: true,
             number,
             buckets: Vec::new(),
             next: Some(0),
@@ -103,7 +106,7 @@ impl SharedData {
     /// Handles the hashes of the parts of the peer's hash space. The peer sends them because its copy differs.
     pub(crate) fn on_buckets(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let number = r.u32("shared number")?;
-        let data_differs = read_flag(r)?;
+        let (data_differs, is_synced) = (read_flag(r)?, read_flag(r)?);
         self.read_floor(r)?;
         let mut theirs = [0; BUCKETS];
         while !r.is_empty() {
@@ -117,6 +120,7 @@ impl SharedData {
         let differing: Vec<u8> = differing.map(|(_, number)| number).collect();
         if let Some(ask) = self.asked(from, number) {
             (ask.data_differs, ask.buckets) = (data_differs, differing);
+            ask.is_synced &= is_synced;
             self.stats.syncs_differing += 1;
             self.send_summary();
         }
@@ -187,11 +191,8 @@ impl SharedData {
         let through = r.u64("shared through")?;
         r.finish("shared end")?;
         if let Some(ask) = self.asked(from, number) {
-            ask.end = Some(End {
-                parts,
-                through,
-                is_synced,
-            });
+            ask.end = Some(End { parts, through });
+            ask.is_synced &= is_synced;
             self.go_on_asking();
         }
         Ok(())
@@ -214,7 +215,7 @@ impl SharedData {
         if ask.buckets.iter().any(is_rest) {
             self.send_summary();
         } else {
-            let is_synced = end.is_synced;
+            let is_synced = ask.is_synced;
             self.end_ask(Asked::All { is_synced });
         }
     }

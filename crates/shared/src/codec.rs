@@ -3,8 +3,8 @@
 //! ```text
 //! items    (0): number u32 | part u8 | floor varint | item …
 //! root     (1): number u32 | flags u8 (1: asks back) | floor varint | hash of data u64 | hash of values u64
-//! buckets  (2): number u32 | flags u8 (1: the data differs) | floor varint | (bucket u8, hash u64) …
-//!               Empty buckets are left out. Without the flag, so are all but those of values.
+//! buckets  (2): number u32 | flags u8 (1: the data differs) | flags u8 (1: the copy is complete) | floor varint
+//!               | (bucket u8, hash u64) …, without the empty ones. If the data is equal, only those of values.
 //! summary  (3): number u32 | flags u8 (1: the copy is complete) | range …
 //!               range = first u64, last u64, count u16, count × (hash of name u64, hash of state u64)
 //! done     (4): number u32 | flags u8 (1: the copy is complete) | parts u8 | through u64

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hobnob_shared::{Config, limits};
+use hobnob_shared::{Config, SharedData, limits};
 
-use crate::net::{Net, SECOND, addr, bytes};
+use crate::net::{Net, SECOND, addr, bytes, process};
 
 /// A cluster whose copies are complete, with two megabytes in them.
 fn old_cluster(seed: u64, count: usize) -> Net {
@@ -238,4 +238,45 @@ fn founders_that_differ_ask_each_other_with_pauses() {
     net.run(4 * SECOND);
     assert!(!net.are_synced());
     assert!(net.payloads < 600, "{} payloads", net.payloads);
+}
+
+/// Delivers what one copy sends to another. Returns whether there was anything.
+fn deliver(from: &mut SharedData, to: &mut SharedData, net: &Net) -> bool {
+    let transmits = Vec::from_iter(std::iter::from_fn(|| from.poll_transmit()));
+    let mut has_sent = false;
+    for transmit in transmits {
+        from.handle_sent(net.now, transmit.to, transmit.payload.len(), true);
+        if transmit.to == to.me().addr {
+            to.handle_payload(net.now, from.me().addr, &transmit.payload)
+                .unwrap();
+            has_sent = true;
+        }
+    }
+    has_sent
+}
+
+#[test]
+fn a_peer_whose_copy_becomes_complete_while_it_is_asked_does_not_vouch_for_the_answer() {
+    let mut net = old_cluster(9, 1);
+    let mut old = net.nodes[0].take().expect("it runs");
+    let [mut peer, mut joiner] = [1, 2].map(|node| {
+        SharedData::new(Config::default(), process(node, 1), 0, net.now, net.wall()).unwrap()
+    });
+    peer.set(net.now, "early", bytes("1")).unwrap();
+    joiner.peer_up(net.now, peer.me());
+    joiner.handle_timeout(net.now);
+    // The peer names the parts in which it has something, which are few so far.
+    assert!(deliver(&mut joiner, &mut peer, &net) && deliver(&mut peer, &mut joiner, &net));
+
+    peer.peer_up(net.now, old.me());
+    peer.handle_timeout(net.now);
+    while deliver(&mut peer, &mut old, &net) | deliver(&mut old, &mut peer, &net) {}
+    assert!(peer.is_synced());
+
+    while !joiner.is_synced() {
+        net.now = net.now + SECOND / 10;
+        joiner.handle_timeout(net.now);
+        while deliver(&mut joiner, &mut peer, &net) | deliver(&mut peer, &mut joiner, &net) {}
+    }
+    assert_eq!(joiner.stats().entries, 101);
 }

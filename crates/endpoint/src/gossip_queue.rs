@@ -67,7 +67,9 @@ impl GossipQueue {
 
     /// The oldest payload for a peer.
     pub(crate) fn front(&self, peer: Peer) -> Option<&[u8]> {
-        self.existing(peer)?.payloads.front().map(Vec::as_slice)
+        let waiting = self.peers.get(usize::from(peer.slot))?;
+        let payload = waiting.payloads.front()?;
+        (waiting.epoch == peer.epoch).then_some(payload.as_slice())
     }
 
     /// Removes the oldest payload for a peer.
@@ -77,8 +79,7 @@ impl GossipQueue {
 
     /// Whether payloads wait for the peer.
     pub(crate) fn has(&self, peer: Peer) -> bool {
-        self.existing(peer)
-            .is_some_and(|waiting| !waiting.payloads.is_empty())
+        self.front(peer).is_some()
     }
 
     /// Payloads dropped because a peer's queue was full.
@@ -90,12 +91,6 @@ impl GossipQueue {
     pub(crate) fn longest(&self) -> usize {
         let lengths = self.peers.iter().map(|waiting| waiting.payloads.len());
         lengths.max().unwrap_or(0)
-    }
-
-    fn existing(&self, peer: Peer) -> Option<&Waiting> {
-        self.peers
-            .get(usize::from(peer.slot))
-            .filter(|waiting| waiting.epoch == peer.epoch)
     }
 
     fn waiting(&mut self, peer: Peer) -> &mut Waiting {

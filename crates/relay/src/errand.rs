@@ -22,7 +22,7 @@ use hobnob_endpoint::{
 use crate::{
     DeliveryError, Node,
     hop::{Hop, Outcome},
-    limits::{NAME_BYTES_MAX, ONCE_BYTES_MAX, PATIENCE_ROUND_TRIPS},
+    limits::{HOPS_BYTES_MAX, NAME_BYTES_MAX, ONCE_BYTES_MAX, PATIENCE_ROUND_TRIPS},
 };
 
 /// A message, and the targets that this node has to bring it to.
@@ -102,7 +102,8 @@ impl Errand {
 
     /// How many hops this errand may have in flight at once.
     pub fn limit(&self) -> usize {
-        self.hop.at_once(&self.payload)
+        let limit = usize::try_from(self.hop.limit).unwrap_or(usize::MAX);
+        limit.min(HOPS_BYTES_MAX / self.payload.len().max(1)).max(1)
     }
 
     /// The number of targets in each part, including the first one.

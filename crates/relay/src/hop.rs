@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     DeliveryError,
-    limits::{HOPS_BYTES_MAX, SILENCE_MAX, SILENCE_MIN},
+    limits::{SILENCE_MAX, SILENCE_MIN},
 };
 
 /// The header of a hop. The targets that the receiver has to serve follow, then the payload.
@@ -83,12 +83,6 @@ impl Hop {
         };
         let others = others.into_iter().map(target).collect();
         Some((hop, others, bytes.slice_ref(payload)))
-    }
-
-    /// How many hops may be in flight with this payload.
-    pub(crate) fn at_once(&self, payload: &Bytes) -> usize {
-        let limit = usize::try_from(self.limit).unwrap_or(usize::MAX);
-        limit.min(HOPS_BYTES_MAX / payload.len().max(1)).max(1)
     }
 
     pub(crate) fn silence(&self) -> Duration {

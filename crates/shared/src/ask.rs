@@ -41,8 +41,8 @@ pub(crate) struct Ask {
     number: u32,
     /// The parts of the hash space in which the copies differ.
     buckets: Vec<u8>,
-    /// The first hash that is not compared yet. `None` once the end is reached.
-    next: Option<u64>,
+    /// The first hash that is not compared yet.
+    next: u64,
     /// Which payloads of the answer have arrived, one bit each.
     parts: u32,
     end: Option<End>,
@@ -82,7 +82,7 @@ impl SharedData {
             is_synced: true,
             number,
             buckets: Vec::new(),
-            next: Some(0),
+            next: 0,
             parts: 0,
             end: None,
         });
@@ -136,7 +136,7 @@ impl SharedData {
             return;
         };
         (ask.number, ask.parts, ask.end) = (number, 0, None);
-        let (with, next) = (ask.with, ask.next.unwrap_or(u64::MAX));
+        let (with, next) = (ask.with, ask.next);
         let first = bucket_of(next);
         ask.buckets.retain(|bucket| usize::from(*bucket) >= first);
         let payload = compose(Kind::Summary, |w| {
@@ -167,19 +167,23 @@ impl SharedData {
         self.outbox.push(with, payload);
     }
 
-    /// Notes that a payload of the peer's answer was merged.
-    pub(crate) fn on_part(
-        &mut self,
-        from: SocketAddr,
-        (number, part): (u32, u8),
-        (has_learnt, lacks_some): (bool, bool),
-    ) {
+    /// Handles a part of an answer.
+    pub(crate) fn on_items(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
+        let number = r.u32("shared number")?;
+        let part = r.u8("shared part")?;
+        DecodeError::check("shared part", usize::from(part) < ANSWER_PAYLOADS_MAX)?;
+        self.read_floor(r)?;
+        let before = self.stats;
+        self.merge_items(from, r, false)?;
+        let has_learnt = self.stats.items_merged > before.items_merged;
+        let lacks_some = self.stats.items_ahead > before.items_ahead;
         if let Some(ask) = self.asked(from, number) {
             ask.parts |= 1 << part;
             ask.has_learnt |= has_learnt;
             ask.lacks_some |= lacks_some;
             self.go_on_asking();
         }
+        Ok(())
     }
 
     /// Handles the end of an answer, which says how many payloads the answer has.
@@ -206,13 +210,13 @@ impl SharedData {
         let Some(end) = ask.end.filter(|end| ask.parts == (1 << end.parts) - 1) else {
             return;
         };
-        if ask.next.is_some_and(|next| end.through < next) {
+        if end.through < ask.next {
             // The answer made no progress. Asking again would never end.
             return self.end_ask(Asked::Silent);
         }
-        ask.next = end.through.checked_add(1);
-        let is_rest = |bucket: &u8| ask.next.is_some_and(|next| next <= bucket_range(*bucket).1);
+        let is_rest = |bucket: &u8| end.through < bucket_range(*bucket).1;
         if ask.buckets.iter().any(is_rest) {
+            ask.next = end.through + 1;
             self.send_summary();
         } else {
             let is_synced = ask.is_synced;

@@ -62,9 +62,7 @@ pub(crate) struct Time(pub(crate) u64);
 const COUNT_BITS: u32 = 16;
 
 impl Time {
-    pub(crate) const ZERO: Self = Self(0);
-
-    /// Returns the first time of a millisecond. All milliseconds after the last one that can be stored, some 8,900
+    /// Returns the first time of a millisecond. All milliseconds after the last one that can be stored, some 4,500
     /// years from 1970, become that one.
     pub(crate) fn at_millis(millis: u64) -> Self {
         Self(millis.min(u64::MAX >> (COUNT_BITS + 1)) << COUNT_BITS)
@@ -95,7 +93,7 @@ pub(crate) struct Clock {
 impl Clock {
     pub(crate) fn new(now: Instant, unix_time: Duration) -> Self {
         Self {
-            last: Time::ZERO,
+            last: Time::default(),
             read: (now, millis(unix_time)),
         }
     }
@@ -119,20 +117,15 @@ impl Clock {
     pub(crate) fn next(&mut self, now: Instant) -> Result<Time, ClockAhead> {
         let next = Time(self.last.0.saturating_add(1)).max(self.wall(now));
         if next > self.latest(now) {
-            return Err(ClockAhead(self.ahead(now, next)));
+            return Err(ClockAhead(self.last_ahead(now)));
         }
         self.last = next;
         Ok(next)
     }
 
-    /// Returns how far `time` is ahead of the wall clock.
-    fn ahead(&self, now: Instant, time: Time) -> Duration {
-        Duration::from_millis(time.millis().saturating_sub(self.wall(now).millis()))
-    }
-
     /// Returns how far this clock itself is ahead of the wall clock.
     pub(crate) fn last_ahead(&self, now: Instant) -> Duration {
-        self.ahead(now, self.last)
+        Duration::from_millis(self.last.millis().saturating_sub(self.wall(now).millis()))
     }
 
     /// Returns the latest time that is believed.

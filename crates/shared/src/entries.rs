@@ -77,17 +77,6 @@ impl Entries {
         dropped
     }
 
-    /// Raises the floor until the remaining entries take no more than `bytes`. Returns the dropped entries.
-    pub(crate) fn trim(&mut self, bytes: usize) -> Vec<(Arc<str>, Slot)> {
-        let mut dropped = Vec::new();
-        while self.bytes > bytes
-            && let Some((time, _)) = self.oldest()
-        {
-            dropped.extend(self.raise_floor(time));
-        }
-        dropped
-    }
-
     /// Forgets the removals up to a time, and returns their keys.
     pub(crate) fn forget_removed(&mut self, through: Time) -> Vec<Arc<str>> {
         let mut forgotten = Vec::new();
@@ -113,7 +102,8 @@ impl Entries {
         self.ephemeral.iter().map(|(writer, _)| *writer)
     }
 
-    fn oldest(&self) -> Option<(Time, Arc<str>)> {
+    /// Returns the time and the key of the earliest write that is held.
+    pub(crate) fn oldest(&self) -> Option<(Time, Arc<str>)> {
         let oldest = [self.values.first(), self.removed.first()];
         oldest.into_iter().flatten().min().cloned()
     }

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 use core::net::SocketAddr;
 
-use hobnob_wire::{DecodeError, Generation, Instant, Reader, VarInt};
+use hobnob_wire::{Generation, Instant, Reader, VarInt};
 
 use crate::{
     clock::{Process, Time},
@@ -11,7 +11,7 @@ use crate::{
     data::SharedData,
     error::PayloadError,
     item::Item,
-    limits::{ANSWER_PAYLOADS_MAX, PAYLOAD_BYTES_MAX},
+    limits::PAYLOAD_BYTES_MAX,
     value_set::Delta,
     wanted::Lacking,
 };
@@ -58,20 +58,6 @@ impl SharedData {
         Ok(())
     }
 
-    /// Handles a part of an answer.
-    fn on_items(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
-        let number = r.u32("shared number")?;
-        let part = r.u8("shared part")?;
-        DecodeError::check("shared part", usize::from(part) < ANSWER_PAYLOADS_MAX)?;
-        self.read_floor(r)?;
-        let before = self.stats;
-        self.merge_items(from, r, false)?;
-        let has_learnt = self.stats.items_merged > before.items_merged;
-        let lacks_some = self.stats.items_ahead > before.items_ahead;
-        self.on_part(from, (number, part), (has_learnt, lacks_some));
-        Ok(())
-    }
-
     /// Handles a change of the sender's own values.
     fn on_own(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let generation = Generation(r.u64("shared generation")?);
@@ -84,7 +70,12 @@ impl SharedData {
     }
 
     /// Merges the items of a payload.
-    fn merge_items(&mut self, from: SocketAddr, r: &mut Reader<'_>, passes_on: bool) -> Read {
+    pub(crate) fn merge_items(
+        &mut self,
+        from: SocketAddr,
+        r: &mut Reader<'_>,
+        passes_on: bool,
+    ) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {
             lacking.extend(self.merge_item(from, Item::decode(r)?, passes_on));

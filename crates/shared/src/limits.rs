@@ -226,10 +226,7 @@ const _: () = assert!(
         <= VALUE_BYTES_MAX,
     "all values of a node with all removals, each with a tag, an age and two lengths, fit into a payload, too"
 );
-const _: () = assert!(
-    NEWS_PEERS <= DIRECT_PEERS_MAX,
-    "there are enough peers to choose from"
-);
+const _: () = assert!(NEWS_PEERS <= DIRECT_PEERS_MAX, "there is a choice");
 const _: () = assert!(
     ANNOUNCED_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,
     "one payload asks for all that another one announces"

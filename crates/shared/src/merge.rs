@@ -1,6 +1,6 @@
 //! Merges items into the copy, and forgets them.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::sync::Arc;
 
 use crate::{
     clock::Time,
@@ -69,8 +69,11 @@ impl SharedData {
         if changed {
             self.note(ItemKey::Entry(key.clone()));
             event.into_iter().for_each(|event| self.tell(event));
-            let evicted = self.entries.trim(BYTES_HARD_MAX);
-            self.evict(evicted);
+            while self.entries.bytes > BYTES_HARD_MAX
+                && let Some((oldest, _)) = self.entries.oldest()
+            {
+                self.evict_through(oldest);
+            }
         }
         changed
     }
@@ -93,8 +96,7 @@ impl SharedData {
     pub(crate) fn merge_floor(&mut self, floor: Time) {
         if floor <= self.clock.latest(self.now) && floor > self.entries.floor {
             self.clock.observe(floor);
-            let evicted = self.entries.raise_floor(floor);
-            self.evict(evicted);
+            self.evict_through(floor);
         }
     }
 
@@ -113,8 +115,9 @@ impl SharedData {
         }
     }
 
-    fn evict(&mut self, evicted: Vec<(Arc<str>, Slot)>) {
-        for (key, slot) in evicted {
+    /// Drops all entries that were written up to a time, and takes no such entry any more.
+    fn evict_through(&mut self, floor: Time) {
+        for (key, slot) in self.entries.raise_floor(floor) {
             self.note(ItemKey::Entry(key.clone()));
             self.stats.items_evicted += 1;
             if slot.value().is_some() {

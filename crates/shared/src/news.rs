@@ -135,11 +135,8 @@ impl SharedData {
         let mut announced = Vec::new();
         let mut has_small = false;
         let payload = compose(Kind::News, |w| {
-            while let Some(key) = self
-                .news
-                .queue
-                .front()
-                .filter(|_| announced.len() < ANNOUNCED_MAX)
+            while announced.len() < ANNOUNCED_MAX
+                && let Some(key) = self.news.queue.front()
             {
                 let before = w.len();
                 let item = self.item(key, self.news_base(key));

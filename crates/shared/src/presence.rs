@@ -86,11 +86,8 @@ impl SharedData {
         self.processes.ended.remove(&process);
         let before = self.processes.live.insert(process.addr, process.generation);
         if let Some(generation) = before.filter(|before| *before != process.generation) {
-            let before = Process {
-                generation,
-                ..process
-            };
-            self.end_entries(before);
+            let addr = process.addr;
+            self.end_entries(Process { addr, generation });
         }
         self.values_up(process);
     }
@@ -106,12 +103,9 @@ impl SharedData {
     /// Changes the generation of this process. Its entries and values move to the new one.
     pub fn renew(&mut self, now: Instant, generation: Generation) {
         self.advance(now);
-        let before = core::mem::replace(&mut self.me.generation, generation);
-        if before != generation {
-            let before = Process {
-                generation: before,
-                ..self.me
-            };
+        let before = self.me;
+        self.me.generation = generation;
+        if before != self.me {
             for (key, slot) in self.entries.ephemeral_of(before) {
                 // If the clock was set back, writing fails, and the entry ends with the old generation.
                 let _ = self.write(&key, slot.content);
@@ -197,19 +191,13 @@ impl SharedData {
 
     /// Returns an entry as this node counts it: it has ended if a later process runs at its writer's address, or if this
     /// node has ended it lately. This node may have forgotten that entry since, as it does with old ones.
-    pub(crate) fn judged(&self, slot: Slot) -> Slot {
-        match slot.content {
-            Content::Ephemeral(_)
-                if self.has_successor(slot.version.writer)
-                    || self.processes.has_ended(&slot.version) =>
-            {
-                Slot {
-                    content: Content::Ended,
-                    ..slot
-                }
-            }
-            _ => slot,
+    pub(crate) fn judged(&self, mut slot: Slot) -> Slot {
+        if let Content::Ephemeral(_) = slot.content
+            && (self.has_successor(slot.version.writer) || self.processes.has_ended(&slot.version))
+        {
+            slot.content = Content::Ended;
         }
+        slot
     }
 
     /// Returns whether a later process runs at the address.

@@ -32,7 +32,7 @@ const _: () = assert!(
     "what the core composes for a peer has room"
 );
 
-/// Payloads that were sent and have not been confirmed yet. The core limits their number: see
+/// Payloads that were sent and have not been confirmed yet. The core limits their total size per peer: see
 /// [`UNFINISHED_BYTES_PEER_MAX`](hobnob_shared::limits::UNFINISHED_BYTES_PEER_MAX).
 #[derive(Debug, Default)]
 pub(crate) struct UnderWay {

@@ -21,7 +21,7 @@ pub use hobnob_endpoint::shared::{AddError, Version, WriteError};
 /// The data that the whole cluster shares. Made by [`Mesh::shared`]. Cheap to clone.
 ///
 /// It consists of a map from keys to values and, separately, counters. Every node reads its own copy, and writes to it
-/// without waiting for other nodes. The copies tell each other of changes, within milliseconds if nothing is lost, and
+/// without waiting for other nodes. The copies tell each other of changes, mostly within half a second, and
 /// become equal again after every partition. Of two writes to a key, the later one wins on all nodes. Which one is
 /// later is decided by a clock that always puts a write after those that its writer had seen, even if the machines'
 /// clocks are wrong. A value is anything that [`send`](Mesh::send) takes: bytes, text, [`Typed`](crate::Typed) values,
@@ -141,7 +141,8 @@ impl SharedData {
     }
 
     /// Sets the value of a key, whatever it was before. The key has 1 to 256 bytes, the value at most 32 KiB. The
-    /// change is visible on this node when the call returns, and is sent to the others at once.
+    /// change is visible on this node when the call returns, and is sent to the others at once. If this node has just
+    /// sent another change, it waits up to 100 ms.
     ///
     /// # Errors
     ///

@@ -112,8 +112,8 @@ impl Mesh {
         removed
     }
 
-    /// Returns the value that a node has set under a key, as far as this node knows. This works for this node too. A
-    /// [`Node`] stands for the process as which it was seen.
+    /// Returns the value that a node has set under a key, as far as this node knows. This works for this node too.
+    /// If you pass a [`Node`], the result is `None` once that node has restarted.
     pub fn value(&self, node: impl Into<Target>, key: &str) -> Option<Value> {
         let Target(target) = node.into();
         let snapshot = self.inner.snapshot.load();

@@ -28,7 +28,7 @@ pub(crate) struct Ask {
     pub(crate) until: Instant,
     /// When the comparison is given up even if the peer still answers. Items that have arrived are kept.
     ends_at: Instant,
-    /// Whether the copies differ in entries or counters.
+    /// Whether the copies differ in entries, counters or their floor.
     pub(crate) data_differs: bool,
     /// Whether the peer had something that was new to this node.
     pub(crate) has_learnt: bool,

@@ -29,7 +29,8 @@
 //! *Data* means entries and counters. Ranges do not overlap and are in ascending order, and so are the hashes in
 //! them. An answer has the number of its question. `want` names items that a node lacks, in ascending order of their
 //! hashes. It is answered with `news`. The age of a value is the version of the delta minus the version at which the
-//! value last changed.
+//! value last changed. The state of values is their version, not a hash. The *floor* is the time up to which a copy has
+//! dropped all entries, because it had too many.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec};
 

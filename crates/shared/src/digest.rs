@@ -11,11 +11,11 @@ use crate::{codec::Read, item::ItemKey};
 /// part that differs has 200 of them, whose hashes take 3 KiB.
 pub(crate) const BUCKETS: usize = 256;
 
-/// The first so many parts hold the values of nodes, and nothing else. Values differ whenever their news is on its way.
-/// This way, that costs the same however many entries there are.
+/// How many parts, from the first on, hold only the values of nodes. Values often differ, because their news is on its
+/// way. They are kept apart so that no entries are compared then.
 pub(crate) const VALUE_BUCKETS: usize = 16;
 
-/// The hash of an item's name, and the hash of its state.
+/// The hash of an item's name, and the hash of its state. For values, the state is their version.
 pub(crate) type Hashes = (u64, u64);
 
 /// The hash of every item's state, sorted by the hashes of the items' names.
@@ -132,10 +132,10 @@ impl Range {
         })
     }
 
-    /// Reads a range. It must begin after `floor`, if there is one.
-    pub(crate) fn decode(r: &mut Reader<'_>, floor: Option<u64>) -> Read<Self> {
+    /// Reads a range. It must begin after the end of the range `before`, if there is one.
+    pub(crate) fn decode(r: &mut Reader<'_>, before: Option<u64>) -> Read<Self> {
         let (first, last) = (r.u64("range first")?, r.u64("range last")?);
-        let is_next = first <= last && floor.is_none_or(|floor| first > floor);
+        let is_next = first <= last && before.is_none_or(|end| first > end);
         DecodeError::check("range", is_next)?;
         let mut items = Vec::new();
         for _ in 0..r.u16("range count")? {

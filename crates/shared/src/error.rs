@@ -56,7 +56,7 @@ pub enum WriteError {
 /// A key was not compared and set. Nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum CompareError {
-    /// Another node has written since the version was read. Happens in normal operation: read again.
+    /// The key was written since the version was read. Happens in normal operation: read again.
     #[error("the entry has another version")]
     Changed {
         /// The current version. `None` if there is no such entry.

@@ -26,9 +26,9 @@
 //!    this node's copy at once, or say why not.
 //! 2. *News.* The node sends a change at once, and the changes of the next [`NEWS_INTERVAL`] together. If it has at most
 //!    [`DIRECT_PEERS_MAX`] peers, all get them. Otherwise [`NEWS_PEERS`] peers do, and pass on what is new to them. In that
-//!    case a large item is only announced, and a node that lacks it asks for it. So no node gets it twice.
-//!    Above [`PROMPT_BYTES_MAX`], a change of values waits a moment for further changes, and
-//!    [longer](limits::OWED_PAUSE) for a slow peer.
+//!    case a large entry or change of values is only announced, and a node that lacks it asks one peer for it.
+//!    If a node's values exceed [`PROMPT_BYTES_MAX`], a change waits a moment for further changes. If all peers get the
+//!    news directly, it also [waits for a slow peer](limits::OWED_PAUSE).
 //! 3. *Comparing.* Every [`SYNC_INTERVAL`] a node compares its copy with that of a random peer. First they compare one
 //!    hash of all entries and counters, and one of all values. If one differs, they compare the hashes of up to 256
 //!    parts, then one for each item in the parts that differ. Then they exchange the items. This finds what news

@@ -55,8 +55,8 @@ pub const CLOCK_AHEAD_MAX: Duration = Duration::from_secs(60);
 /// Time between two rounds of news. All changes of a round are sent together.
 pub const NEWS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Up to this size in bytes, this node's values are sent promptly. Beyond it, a change waits if that saves traffic: see
-/// [`GATHERED_FOR`] and [`OWED_PAUSE`].
+/// Above this size in bytes, a change of this node's values may wait to save traffic. For [`GATHERED_FOR`] all its
+/// values count, with their keys. For [`OWED_PAUSE`] only the changed values count, without their keys.
 pub const PROMPT_BYTES_MAX: usize = 512;
 
 /// How long a change of this node's values waits for further changes, if all its values together exceed
@@ -75,8 +75,9 @@ pub const DIRECT_PEERS_MAX: usize = 16;
 
 /// How many peers get news if there are more than [`DIRECT_PEERS_MAX`]. Each of them passes it on to as many others.
 ///
-/// Two are the node's neighbours in the ring of all addresses, and the others are random. So news reaches every node
-/// if all know the same members, and at most one has crashed unnoticed. If 5 % have, it misses fewer than one node in
+/// Two are the node's neighbours in the ring of all addresses, and the others are random. A node that has crashed
+/// unnoticed is a gap in the ring, and so is one that has got an entry by comparing first. If all nodes know the same
+/// members, news passes one gap and reaches every node. If 5 % of the nodes are gaps, it misses fewer than one node in
 /// 1,000. That node gets the change by comparing.
 pub const NEWS_PEERS: usize = 4;
 
@@ -108,11 +109,12 @@ pub const ENDED_MAX: usize = 4_096;
 /// time.
 pub const SYNC_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A node compares within this time after it has met its first peer, or has got something new by comparing. It waits
-/// for a random part of the time, so that not all such nodes ask at once.
+/// A node compares within this time after it has met its first peer, and after a comparison that failed or found a
+/// difference in entries or counters. It waits for a random part of the time, so that not all such nodes ask at once.
 pub const SYNC_SOON: Duration = Duration::from_secs(1);
 
-/// How many comparisons in a row may find a difference but nothing new before a node stops hurrying to the next one.
+/// How many comparisons in a row may find a difference in entries or counters, but nothing new, before a node stops
+/// hurrying to the next one.
 pub(crate) const FRUITLESS_MAX: u32 = 4;
 
 /// How many peers, on average, compare with a node that came back or joined. One of them is enough.
@@ -165,10 +167,10 @@ pub(crate) const ANSWER_ITEMS_MAX: usize = 8_192;
 /// current state once it has room, instead of every earlier one. One whole answer fits.
 pub const UNFINISHED_BYTES_PEER_MAX: usize = (ANSWER_PAYLOADS_MAX + 4) * PAYLOAD_BYTES_MAX;
 
-/// The largest item that is sent as news in full if peers pass news on, in bytes. A larger item is only announced, and
-/// a node that lacks it asks for it, so that no node gets it twice. That takes one round trip more, but a smaller item
-/// arrives about [`NEWS_PEERS`] times. A node that changes all its values each second, key by key, has 400 bytes
-/// of news in each round. Announcing them halves its traffic.
+/// If peers pass news on, an entry or a change of values is sent in full up to this size in bytes. It then arrives
+/// about [`NEWS_PEERS`] times. A larger one is announced, and a node that lacks it asks one peer for it. Asking takes
+/// one more round trip. A node that changes all its values each second, key by key, has 400 bytes of news in each
+/// round. Announcing them halves its traffic.
 pub const TOLD_BYTES_MAX: usize = 256;
 
 /// The most items that one payload announces or asks for.

@@ -164,8 +164,8 @@ impl SharedData {
 /// Chooses the peers that get news: all of them if they are few. Otherwise this node's two neighbours in the ring of
 /// all addresses, and some at random.
 ///
-/// The random ones spread news fast, but alone they miss one node in 50. The ring reaches all, even if one of its nodes
-/// or paths has failed (RingCast: Voulgaris, van Steen 2007, "Hybrid Dissemination", Middleware).
+/// Random peers spread news fast, but four of them would miss one node in 50. The ring reaches all, even if one of its
+/// nodes or paths has failed (RingCast: Voulgaris, van Steen 2007, "Hybrid Dissemination", Middleware).
 fn news_targets(me: SocketAddr, peers: &[SocketAddr], rng: &mut ChaCha8Rng) -> Vec<SocketAddr> {
     if peers.len() <= DIRECT_PEERS_MAX {
         return peers.to_vec();

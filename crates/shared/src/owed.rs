@@ -1,10 +1,10 @@
-//! Sends changes of this node's values to each peer at the pace of that peer. Only used if all peers get the news.
+//! Sends changes of this node's values to each peer at the pace of that peer, if the node has at most 16 peers.
 //!
 //! A change builds on the one before, and is wasted if it overtakes that one. So a change of more than
 //! [`PROMPT_BYTES_MAX`] waits if any payload to the peer is unconfirmed. A smaller one waits if more than
-//! [`VALUES_BYTES_MAX`] are unconfirmed. It waits for a confirmation, and then [`OWED_PAUSE`] times as long again.
-//! Later changes join it. So a slow peer skips the versions that are outdated by then, and values leave most of a slow
-//! path to calls.
+//! [`VALUES_BYTES_MAX`] are unconfirmed. In both cases the change waits for a confirmation, and then [`OWED_PAUSE`]
+//! times as long again. Later changes join it. So a slow peer skips the versions that are outdated by then, and values
+//! leave most of a slow path to calls.
 
 use alloc::collections::BTreeMap;
 use core::net::SocketAddr;

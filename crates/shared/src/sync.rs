@@ -35,7 +35,7 @@ pub(crate) struct Sync {
     /// Live peers that are asked before others, each with whether it has just asked this node.
     pub(crate) next: BTreeMap<SocketAddr, bool>,
     pub(crate) numbers: Numbers,
-    /// Comparisons in a row that found a difference, but nothing new.
+    /// Comparisons in a row that found a difference in entries or counters, but nothing new.
     fruitless: u32,
 }
 
@@ -160,8 +160,8 @@ impl SharedData {
             self.sync.due = Some(self.now);
         } else if asked == Asked::Silent
             || !self.is_synced()
-            // So news spreads to all nodes in a number of steps that is logarithmic in the size of the cluster. But
-            // some copies rightly differ for long: if not all nodes work with a process, not all have its data.
+            // Comparing again soon spreads a missed change to all nodes in a few steps. But some copies differ for a
+            // long time, because not all nodes accept the same processes. So stop after some tries.
             || ask.data_differs && self.sync.fruitless < FRUITLESS_MAX
         {
             self.sync_within(SYNC_SOON);

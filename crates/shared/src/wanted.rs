@@ -1,9 +1,9 @@
 //! Announcing items, and asking for them.
 //!
-//! Where peers pass news on, an item above [`TOLD_BYTES_MAX`](crate::limits::TOLD_BYTES_MAX) is only announced, because
-//! each node would get it several times. Values are also announced in answers. A node that lacks an announced item asks
-//! one peer for it. If a later version is announced meanwhile, it asks for that one after the answer. Asking at once
-//! would fetch the same changes twice.
+//! Where peers pass news on, an entry or a change of values above [`TOLD_BYTES_MAX`](crate::limits::TOLD_BYTES_MAX) is
+//! only announced, because each node would get it several times. Values are also announced in answers. A node that
+//! lacks an announced item asks one peer for it. If a later version is announced meanwhile, it asks for that one after
+//! the answer. Asking at once would fetch the same changes twice.
 //!
 //! ```text
 //!  has it                                 lacks it

@@ -115,7 +115,7 @@ metrics! {
     Gauge "shared_news" [] "Changes that wait to be told to other nodes."
     Gauge "shared_unfinished_bytes" [] "Shared data on its way to the node to which most is."
     Gauge "shared_clock_ahead_seconds" [] "How far the cluster's clock is ahead of this machine's. If it stays large, a machine's clock is wrong."
-    Counter "shared_writes_refused_total" [] "Writes refused here, as there is no room."
+    Counter "shared_writes_refused_total" [] "Writes refused here: no room, a bad key or value, or a wrong clock."
     Counter "shared_items_merged_total" [] "Changes of other nodes that were new here."
     Counter "shared_items_ahead_total" [] "Changes of other nodes not believed, as their time or version is too far ahead."
     Counter "shared_items_evicted_total" [] "Entries and counters that gave way, as there were too many."
@@ -123,7 +123,7 @@ metrics! {
     Counter "shared_payloads_withheld_total" [] "Payloads not sent yet, as too much was on its way to their node."
     Counter "shared_payloads_refused_total" [] "Payloads that were not understood."
     Counter "shared_syncs_total" [] "Comparisons begun with another node."
-    Counter "shared_syncs_differing_total" [] "Comparisons that found a difference."
+    Counter "shared_syncs_differing_total" [] "Comparisons that found a difference. Normal while values change."
     Counter "shared_events_dropped_total" [] "Events lost inside the node. More than 0 is a bug of Hobnob."
 
     // The values that nodes publish about themselves.

@@ -141,8 +141,8 @@ impl SharedData {
     }
 
     /// Sets the value of a key, whatever it was before. The key has 1 to 256 bytes, the value at most 32 KiB. The
-    /// change is visible on this node when the call returns, and is sent to the others at once. If this node has just
-    /// sent another change, it waits up to 100 ms.
+    /// change is visible on this node when the call returns, and is sent to the others at once. Further changes follow
+    /// together, up to 33 KiB every 100 ms.
     ///
     /// # Errors
     ///

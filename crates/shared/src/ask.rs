@@ -34,8 +34,7 @@ pub(crate) struct Ask {
     pub(crate) has_learnt: bool,
     /// Whether an item of the peer was refused, because its time is too far ahead.
     pub(crate) lacks_some: bool,
-    /// Whether the peer's copy has been complete since its first answer. If it became complete later, it may have got
-    /// items in parts that are not compared.
+    /// Whether the peer's copy is complete. `true` until the peer says otherwise.
     is_synced: bool,
     /// The number of the last question. Answers with another number are ignored.
     number: u32,
@@ -61,8 +60,8 @@ pub(crate) enum Asked {
     /// This node has all that the peer had, except for announced values. `is_synced` is true if the peer's own
     /// copy was complete all the time.
     All { is_synced: bool },
-    /// The peer did not answer in time.
-    Silent,
+    /// The peer did not answer in time, or its answer cannot be relied on. The node compares again soon.
+    Failed,
 }
 
 impl SharedData {
@@ -120,7 +119,7 @@ impl SharedData {
         let differing: Vec<u8> = differing.map(|(_, number)| number).collect();
         if let Some(ask) = self.asked(from, number) {
             (ask.data_differs, ask.buckets) = (data_differs, differing);
-            ask.is_synced &= is_synced;
+            ask.is_synced = is_synced;
             self.stats.syncs_differing += 1;
             self.send_summary();
         }
@@ -195,8 +194,12 @@ impl SharedData {
         let through = r.u64("shared through")?;
         r.finish("shared end")?;
         if let Some(ask) = self.asked(from, number) {
-            ask.end = Some(End { parts, through });
-            ask.is_synced &= is_synced;
+            if is_synced && !ask.is_synced {
+                // The peer's copy became complete meanwhile. It may have got items in parts that are not compared.
+                self.end_ask(Asked::Failed);
+                return Ok(());
+            }
+            (ask.end, ask.is_synced) = (Some(End { parts, through }), is_synced);
             self.go_on_asking();
         }
         Ok(())
@@ -212,7 +215,7 @@ impl SharedData {
         };
         if end.through < ask.next {
             // The answer made no progress. Asking again would never end.
-            return self.end_ask(Asked::Silent);
+            return self.end_ask(Asked::Failed);
         }
         let is_rest = |bucket: &u8| end.through < bucket_range(*bucket).1;
         if ask.buckets.iter().any(is_rest) {

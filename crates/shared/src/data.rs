@@ -345,7 +345,7 @@ impl SharedData {
         self.outbox.finished(to, bytes);
         self.owed.on_sent(self.now, to);
         if !arrived && self.sync.ask.as_ref().is_some_and(|ask| ask.with == to) {
-            self.end_ask(Asked::Silent);
+            self.end_ask(Asked::Failed);
         }
     }
 
@@ -377,7 +377,7 @@ impl SharedData {
         self.advance(now);
         let silent = self.sync.ask.as_ref().map(|ask| ask.until);
         if silent.is_some_and(|until| until <= self.now) {
-            self.end_ask(Asked::Silent);
+            self.end_ask(Asked::Failed);
         }
         if self.sync.due.is_some_and(|due| due <= self.now) {
             self.forget();

@@ -91,7 +91,7 @@ impl SharedData {
     /// Notes that a peer was asked. Returns whether to ask the next one at once.
     pub(crate) fn note_asked(&mut self, whom: SocketAddr, asked: Asked) -> bool {
         if let Some(joining) = &mut self.sync.joining {
-            joining.asked.insert(whom, asked != Asked::Silent);
+            joining.asked.insert(whom, asked != Asked::Failed);
             joining.is_vouched |= asked == Asked::All { is_synced: true };
         }
         self.end_joining();

@@ -112,7 +112,7 @@ impl SharedData {
     /// Tells a leaving peer that this node has everything, if the comparison began after the peer's offer.
     pub(crate) fn answer_offer(&mut self, ask: &Ask, asked: Asked) {
         let offer = self.sync.leavers.get(&ask.with).copied();
-        if asked == Asked::Silent || offer != ask.offer {
+        if asked == Asked::Failed || offer != ask.offer {
             return;
         }
         self.sync.leavers.remove(&ask.with);

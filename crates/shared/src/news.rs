@@ -109,7 +109,7 @@ impl SharedData {
         self.sync.leavers.remove(&addr);
         self.sync.next.remove(&addr);
         if self.sync.ask.as_ref().is_some_and(|ask| ask.with == addr) {
-            self.end_ask(Asked::Silent);
+            self.end_ask(Asked::Failed);
         }
         if let Some(joining) = &mut self.sync.joining {
             joining.lose_peer(self.now);

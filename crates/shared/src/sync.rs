@@ -156,9 +156,9 @@ impl SharedData {
         let hurries = self.note_asked(ask.with, asked)
             || !self.sync.leavers.is_empty()
             || !self.sync.next.is_empty();
-        if asked != Asked::Silent && hurries {
+        if asked != Asked::Failed && hurries {
             self.sync.due = Some(self.now);
-        } else if asked == Asked::Silent
+        } else if asked == Asked::Failed
             || !self.is_synced()
             // Comparing again soon spreads a missed change to all nodes in a few steps. But some copies differ for a
             // long time, because not all nodes accept the same processes. So stop after some tries.

@@ -257,26 +257,30 @@ fn deliver(from: &mut SharedData, to: &mut SharedData, net: &Net) -> bool {
 
 #[test]
 fn a_peer_whose_copy_becomes_complete_while_it_is_asked_does_not_vouch_for_the_answer() {
-    let mut net = old_cluster(9, 1);
-    let mut old = net.nodes[0].take().expect("it runs");
-    let [mut peer, mut joiner] = [1, 2].map(|node| {
-        SharedData::new(Config::default(), process(node, 1), 0, net.now, net.wall()).unwrap()
-    });
-    peer.set(net.now, "early", bytes("1")).unwrap();
-    joiner.peer_up(net.now, peer.me());
-    joiner.handle_timeout(net.now);
-    // The peer names the parts in which it has something, which are few so far.
-    assert!(deliver(&mut joiner, &mut peer, &net) && deliver(&mut peer, &mut joiner, &net));
-
-    peer.peer_up(net.now, old.me());
-    peer.handle_timeout(net.now);
-    while deliver(&mut peer, &mut old, &net) | deliver(&mut old, &mut peer, &net) {}
-    assert!(peer.is_synced());
-
-    while !joiner.is_synced() {
-        net.now = net.now + SECOND / 10;
+    // After the longer time, the joiner would also be content with a peer that is not complete.
+    for waited in [Duration::ZERO, limits::FOUNDED_AFTER] {
+        let mut net = old_cluster(9, 1);
+        let mut old = net.nodes[0].take().expect("it runs");
+        let [mut peer, mut joiner] = [1, 2].map(|node| {
+            SharedData::new(Config::default(), process(node, 1), 0, net.now, net.wall()).unwrap()
+        });
+        net.now = net.now + waited;
+        peer.set(net.now, "early", bytes("1")).unwrap();
+        joiner.peer_up(net.now, peer.me());
         joiner.handle_timeout(net.now);
-        while deliver(&mut joiner, &mut peer, &net) | deliver(&mut peer, &mut joiner, &net) {}
+        // The peer names the parts in which it has something, which are few so far.
+        assert!(deliver(&mut joiner, &mut peer, &net) && deliver(&mut peer, &mut joiner, &net));
+
+        peer.peer_up(net.now, old.me());
+        peer.handle_timeout(net.now);
+        while deliver(&mut peer, &mut old, &net) | deliver(&mut old, &mut peer, &net) {}
+        assert!(peer.is_synced());
+
+        while !joiner.is_synced() {
+            net.now = net.now + SECOND / 10;
+            joiner.handle_timeout(net.now);
+            while deliver(&mut joiner, &mut peer, &net) | deliver(&mut peer, &mut joiner, &net) {}
+        }
+        assert_eq!(joiner.stats().entries, 101);
     }
-    assert_eq!(joiner.stats().entries, 101);
 }

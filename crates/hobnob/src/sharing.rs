@@ -21,7 +21,7 @@ pub use hobnob_endpoint::shared::{AddError, Version, WriteError};
 /// The data that the whole cluster shares. Made by [`Mesh::shared`]. Cheap to clone.
 ///
 /// It consists of a map from keys to values and, separately, counters. Every node reads its own copy, and writes to it
-/// without waiting for other nodes. The copies tell each other of changes, mostly within half a second, and
+/// without waiting for other nodes. The copies tell each other of changes, within milliseconds if nothing is lost, and
 /// become equal again after every partition. Of two writes to a key, the later one wins on all nodes. Which one is
 /// later is decided by a clock that always puts a write after those that its writer had seen, even if the machines'
 /// clocks are wrong. A value is anything that [`send`](Mesh::send) takes: bytes, text, [`Typed`](crate::Typed) values,

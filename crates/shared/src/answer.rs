@@ -87,8 +87,10 @@ impl SharedData {
         missing.items.retain(|(_, key, since)| {
             let is_announced = matches!(key, ItemKey::Values(_)) && announced.len() < ANNOUNCED_MAX;
             if is_announced && !self.will_tell(to, key) {
-                announced
-                    .extend(Some(self.announcement(key)).filter(|(_, version)| version > since));
+                let (name, version) = self.announcement(key);
+                if version > *since {
+                    announced.push((name, version));
+                }
             }
             !is_announced
         });

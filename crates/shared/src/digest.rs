@@ -7,8 +7,8 @@ use twox_hash::XxHash3_64;
 
 use crate::{codec::Read, item::ItemKey};
 
-/// The number of parts of the hash space, each with its own hash. All hashes together take 2 KiB. With 50,000 entries, a
-/// part that differs has 200 of them, whose hashes take 3 KiB.
+/// The number of parts of the hash space, each with its own hash. All hashes together take 2 KiB. With 50,000 entries,
+/// a part that differs has 200 of them, whose hashes take 3 KiB.
 pub(crate) const BUCKETS: usize = 256;
 
 /// How many parts, from the first on, hold only the values of nodes. Values often differ, because their news is on its

@@ -63,8 +63,8 @@ pub const PROMPT_BYTES_MAX: usize = 512;
 /// [`PROMPT_BYTES_MAX`]. So keys that are set one after the other share a message.
 pub const GATHERED_FOR: Duration = Duration::from_millis(1);
 
-/// If a change of this node's values has waited until a peer confirmed an earlier payload, it waits so many times as
-/// long again, but at most [`OWED_PAUSE_MAX`].
+/// A change of this node's values may have to wait until a peer confirms an earlier payload. It then pauses for that
+/// waiting time multiplied by this factor, but at most for [`OWED_PAUSE_MAX`].
 pub const OWED_PAUSE: u32 = 3;
 
 /// The longest such pause, so that a path that was cut for some seconds is soon up to date again.
@@ -228,7 +228,10 @@ const _: () = assert!(
         <= VALUE_BYTES_MAX,
     "all values of a node with all removals, each with a tag, an age and two lengths, fit into a payload, too"
 );
-const _: () = assert!(NEWS_PEERS <= DIRECT_PEERS_MAX, "there is a choice");
+const _: () = assert!(
+    NEWS_PEERS <= DIRECT_PEERS_MAX,
+    "there are enough peers to choose from"
+);
 const _: () = assert!(
     ANNOUNCED_MAX * (8 + 8) <= PAYLOAD_BYTES_MAX,
     "one payload asks for all that another one announces"

@@ -26,6 +26,7 @@ pub(crate) struct Owed(BTreeMap<SocketAddr, Debt>);
 struct Debt {
     /// The version at which the change begins.
     base: u64,
+    /// When the change began to wait.
     since: Instant,
     /// When the change is sent. `None` until the peer has confirmed a payload.
     due: Option<Instant>,

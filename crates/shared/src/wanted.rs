@@ -84,6 +84,7 @@ impl Wanted {
 }
 
 impl SharedData {
+    /// Returns the hash of an item's name, and the version that this node has. The version is 0 if it has none.
     pub(crate) fn announcement(&self, key: &ItemKey) -> Announcement {
         let version = match key {
             ItemKey::Entry(key) => self.entries.get(key).map(|slot| slot.version.time.0),
@@ -109,6 +110,7 @@ impl SharedData {
         }
     }
 
+    /// Handles announcements, and asks for the items of which this node has no version or an earlier one.
     pub(crate) fn on_announce(&mut self, from: SocketAddr, r: &mut Reader<'_>) -> Read {
         let mut lacking = BTreeSet::new();
         while !r.is_empty() {

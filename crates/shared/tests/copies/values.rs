@@ -353,9 +353,10 @@ fn sent(copy: &mut SharedData, kind: u8) -> Option<Bytes> {
     payloads.find(|payload| payload[0] == kind)
 }
 
-/// Sets a value at `now`, and returns the payload of a kind that follows.
-fn change(copy: &mut SharedData, now: Instant, key: &str, value: Bytes, kind: u8) -> Bytes {
-    copy.set_value(now, key, value).expect("it fits");
+/// Sets a value at a second of the run, and returns the payload of a kind that follows.
+fn change(copy: &mut SharedData, second: u8, value: Vec<u8>, kind: u8) -> Bytes {
+    let now = NOW + u32::from(second) * SECOND;
+    copy.set_value(now, "load", value.into()).expect("it fits");
     copy.handle_timeout(now + SECOND / 10);
     sent(copy, kind).expect("the change is news")
 }
@@ -369,22 +370,10 @@ fn deliver(from: &SharedData, to: &mut SharedData, payload: &[u8], kind: u8) -> 
 #[test]
 fn a_change_that_is_announced_during_a_fetch_is_fetched_next() {
     let (mut a, mut b) = two_of_many();
-    let first = change(
-        &mut a,
-        NOW + 21 * SECOND,
-        "k",
-        vec![1; 2_000].into(),
-        ANNOUNCE,
-    );
+    let first = change(&mut a, 21, vec![1; 2_000], ANNOUNCE);
     let want = deliver(&a, &mut b, &first, WANT).expect("it asks");
     let slow_answer = deliver(&b, &mut a, &want, NEWS).expect("it answers");
-    let second = change(
-        &mut a,
-        NOW + 22 * SECOND,
-        "k",
-        vec![2; 2_000].into(),
-        ANNOUNCE,
-    );
+    let second = change(&mut a, 22, vec![2; 2_000], ANNOUNCE);
     assert_eq!(deliver(&a, &mut b, &second, WANT), None, "one at a time");
 
     let want = deliver(&a, &mut b, &slow_answer, WANT).expect("it asks again");
@@ -396,10 +385,7 @@ fn a_change_that_is_announced_during_a_fetch_is_fetched_next() {
 #[test]
 fn a_late_change_does_not_end_the_wait_for_a_later_one() {
     let (mut a, mut b) = two_of_many();
-    let [first, second, third] = [21, 22, 23].map(|second| {
-        let value = second.to_string().into();
-        change(&mut a, NOW + second * SECOND, "load", value, NEWS)
-    });
+    let [first, second, third] = [21, 22, 23].map(|at| change(&mut a, at, vec![at], NEWS));
     assert!(deliver(&a, &mut b, &second, WANT).is_some());
     assert_eq!(deliver(&a, &mut b, &first, WANT), None);
     assert_eq!(deliver(&a, &mut b, &third, WANT), None, "it waits already");
